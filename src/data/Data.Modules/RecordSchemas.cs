@@ -21,17 +21,17 @@ internal sealed class RecordSchemas(SchemasService schemas) : IRecordSchemas
         try
         {
             var registry = schemas.Open();
-            var subject = SubjectOf(demand, registry, frame!);
+            var subject = FindRequiredSubject(demand, registry, frame!);
             if (subject is null || !registry.Has(subject, frame!))
             {
                 mayPassLater = true;
                 var underSubject = subject is null ? "" : $" under the subject {subject}";
-                return $"The {part} names schema {NameOf(frame!)}, which is not registered{underSubject}.";
+                return $"The {part} names schema {FormatSchemaId(frame!)}, which is not registered{underSubject}.";
             }
 
-            if (demand.ChecksData && !IsData(registry.Peek(frame!)!.Schema, header, data, isInHeader))
+            if (demand.ChecksData && !IsValidForSchema(registry.Peek(frame!)!.Schema, header, data, isInHeader))
             {
-                return $"The {part} is no data of schema {NameOf(frame!)}, which it names.";
+                return $"The {part} is no data of schema {FormatSchemaId(frame!)}, which it names.";
             }
 
             return null;
@@ -61,14 +61,14 @@ internal sealed class RecordSchemas(SchemasService schemas) : IRecordSchemas
     }
 
     /// <summary>Null where it depends on the schema's name, and the schema is not known.</summary>
-    private static string? SubjectOf(SchemaRequirement requirement, LocalRegistry registry, SchemaFrame frame) => requirement.Strategy switch
+    private static string? FindRequiredSubject(SchemaRequirement requirement, LocalRegistry registry, SchemaFrame frame) => requirement.Strategy switch
     {
         SubjectStrategy.TopicNameStrategy => requirement.OfKeys ? $"{requirement.Topic}-key" : $"{requirement.Topic}-value",
         SubjectStrategy.RecordNameStrategy => registry.Peek(frame)?.Schema.Name,
         _ => registry.Peek(frame)?.Schema.Name is { } name ? $"{requirement.Topic}-{name}" : null,
     };
 
-    private static bool IsData(ParsedSchema schema, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, bool isInHeader)
+    private static bool IsValidForSchema(ParsedSchema schema, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, bool isInHeader)
     {
         var framedBytes = isInHeader ? header : data;
         if (!SchemaFrame.TryRead(framedBytes, schema.Format, out var frame, out var frameLength))
@@ -80,5 +80,5 @@ internal sealed class RecordSchemas(SchemasService schemas) : IRecordSchemas
         return schema.IsData(payload, frame!.MessageIndexes);
     }
 
-    private static string NameOf(SchemaFrame frame) => frame.Id is { } id ? $"{id}" : $"{frame.Guid}";
+    private static string FormatSchemaId(SchemaFrame frame) => frame.Id is { } id ? $"{id}" : $"{frame.Guid}";
 }

@@ -14,7 +14,7 @@ public sealed class RestModule : NodeModule
 
     public override object ReadSettings(GivenSettings given)
     {
-        given.Warnings.AddRange(RestSettings.Unused(given.Own));
+        given.Warnings.AddRange(RestSettings.GetUnusedSettingWarnings(given.Own));
         return RestSettings.Read(given.Own);
     }
 

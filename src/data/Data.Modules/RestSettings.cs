@@ -18,13 +18,13 @@ public sealed record RestSettings(int? RequestsPerSecond, Uri? AdvertisedUrl, Ti
     private const string ReadBytesKey = $"{Prefix}consumer.request.max.bytes";
     private const int DefaultRate = 50;
 
-    private static readonly string[] All = [AdvertisedKey, RateEnableKey, RateKey, InstanceTimeoutKey, ReadTimeoutKey, ReadBytesKey];
+    private static readonly string[] AllKeys = [AdvertisedKey, RateEnableKey, RateKey, InstanceTimeoutKey, ReadTimeoutKey, ReadBytesKey];
 
     /// <summary>A name may lack "kafka.", as do the keys in the block <c>kafka</c> and those of the variables <c>KAFKA_REST_*</c>.</summary>
-    internal static IEnumerable<(string Alias, string Key)> Aliases => All.SelectMany(key => new[] { (key, key), (key["kafka.".Length..], key) });
+    internal static IEnumerable<(string Alias, string Key)> Aliases => AllKeys.SelectMany(key => new[] { (key, key), (key["kafka.".Length..], key) });
 
     /// <summary>A warning if a rate is set and not enabled; otherwise none.</summary>
-    internal static IEnumerable<string> Unused(Dictionary<string, string> own)
+    internal static IEnumerable<string> GetUnusedSettingWarnings(Dictionary<string, string> own)
     {
         if (own.ContainsKey(RateKey) && !own.ContainsKey(RateEnableKey))
         {
@@ -40,7 +40,7 @@ public sealed record RestSettings(int? RequestsPerSecond, Uri? AdvertisedUrl, Ti
         var rate = (int)own.Number(RateKey, DefaultRate, 1, int.MaxValue);
         int? requestsPerSecond = own.Flag(RateEnableKey, false) ? rate : null;
         var urlText = own.GetValueOrDefault(AdvertisedKey);
-        var advertisedUrl = string.IsNullOrEmpty(urlText) ? null : UrlOf(urlText);
+        var advertisedUrl = string.IsNullOrEmpty(urlText) ? null : ParseAdvertisedUrl(urlText);
         return new RestSettings(
             requestsPerSecond,
             advertisedUrl,
@@ -60,7 +60,7 @@ public sealed record RestSettings(int? RequestsPerSecond, Uri? AdvertisedUrl, Ti
         MaxReadBytes = MaxReadBytes,
     };
 
-    private static Uri UrlOf(string text)
+    private static Uri ParseAdvertisedUrl(string text)
     {
         var isList = text.Contains(',', StringComparison.Ordinal);
         if (isList || !Uri.TryCreate(text, UriKind.Absolute, out var url) || !IsHttpBaseUrl(url))

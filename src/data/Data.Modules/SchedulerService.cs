@@ -17,7 +17,7 @@ public sealed partial class SchedulerService : INodeService
 {
     private readonly NodeContext _node;
     private readonly LocalBroker _broker;
-    private readonly string _folder;
+    private readonly string _indexDirectory;
     private readonly ScheduleTopics _topics = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _gate = new();
@@ -30,7 +30,7 @@ public sealed partial class SchedulerService : INodeService
     {
         _node = node;
         _broker = broker;
-        _folder = Path.Combine(node.Configuration.FirstDirectory, "schedule-index");
+        _indexDirectory = Path.Combine(node.Configuration.FirstDirectory, "schedule-index");
     }
 
     /// <param name="Epoch">A new epoch gets a new scheduler, because the log may have been truncated in between.</param>
@@ -52,9 +52,9 @@ public sealed partial class SchedulerService : INodeService
     public Task StartAsync(CancellationToken stopping)
     {
         // A killed node leaves its indexes behind.
-        if (Directory.Exists(_folder))
+        if (Directory.Exists(_indexDirectory))
         {
-            Directory.Delete(_folder, recursive: true);
+            Directory.Delete(_indexDirectory, recursive: true);
         }
 
         _broker.Metadata.ObserveAll(change => StartIfNeeded(change.Image));
@@ -76,7 +76,7 @@ public sealed partial class SchedulerService : INodeService
         await running;
         if (_schedulers is not null)
         {
-            await EndAllExceptAsync([]);
+            await StopSchedulersExceptAsync([]);
         }
     }
 
@@ -88,12 +88,12 @@ public sealed partial class SchedulerService : INodeService
         {
             if (_running is null && _topics.TargetsIn(image).Count > 0)
             {
-                _running = SupervisedLoop.Restarts((error, pause) => Failed(_node.Log, pause, error)).Start(RunAsync, _stopping.Token);
+                _running = SupervisedLoop.Restarts((error, pause) => Failed(_node.Log, pause, error)).Start(FollowLeadershipAsync, _stopping.Token);
             }
         }
     }
 
-    private async Task RunAsync()
+    private async Task FollowLeadershipAsync()
     {
         var schedulers = _schedulers;
         if (schedulers is null)
@@ -105,11 +105,11 @@ public sealed partial class SchedulerService : INodeService
         while (true)
         {
             var metadataChanged = _broker.Metadata.NextChange();
-            var leaderships = FindLed(_broker.Metadata.Current);
-            await EndAllExceptAsync(leaderships);
+            var leaderships = FindLeaderships(_broker.Metadata.Current);
+            await StopSchedulersExceptAsync(leaderships);
             foreach (var leadership in leaderships.Where(leadership => !schedulers.ContainsKey(leadership)))
             {
-                schedulers[leadership] = Start(leadership.Partition);
+                schedulers[leadership] = StartScheduler(leadership.Partition);
             }
 
             await metadataChanged.WaitAsync(_stopping.Token);
@@ -117,7 +117,7 @@ public sealed partial class SchedulerService : INodeService
     }
 
     /// <summary>The read-only copy of a mirror gets no scheduler: its source delivers, until the cutover.</summary>
-    private HashSet<Leadership> FindLed(MetadataImage image)
+    private HashSet<Leadership> FindLeaderships(MetadataImage image)
     {
         var leaderships = new HashSet<Leadership>();
         foreach (var (scheduleTopic, target) in _topics.TargetsIn(image))
@@ -141,7 +141,7 @@ public sealed partial class SchedulerService : INodeService
         return leaderships;
     }
 
-    private Task EndAllExceptAsync(HashSet<Leadership> current)
+    private Task StopSchedulersExceptAsync(HashSet<Leadership> current)
     {
         var disposals = new List<Task>();
         foreach (var leadership in _schedulers!.Keys.Except(current))
@@ -155,16 +155,16 @@ public sealed partial class SchedulerService : INodeService
         return Task.WhenAll(disposals);
     }
 
-    private PartitionScheduler Start(SchedulePartition partition) =>
-        new(partition, Connect, _node.ClientOptionsOf(SchedulerAuthorizer.ServiceName), _folder, () => FindObstacle(partition));
+    private PartitionScheduler StartScheduler(SchedulePartition partition) =>
+        new(partition, ConnectClient, _node.ClientOptionsOf(SchedulerAuthorizer.ServiceName), _indexDirectory, () => FindDeliveryProblem(partition));
 
-    private MilenaClient Connect(ClientOptions options)
+    private MilenaClient ConnectClient(ClientOptions options)
     {
         var (transport, address) = _broker.Reach(NodeContext.RequesterOf(SchedulerAuthorizer.ServiceName));
         return MilenaClient.Connect(transport, address, options);
     }
 
-    private string? FindObstacle(SchedulePartition partition)
+    private string? FindDeliveryProblem(SchedulePartition partition)
     {
         var image = _broker.Metadata.Current;
         if (ScheduleTopics.IsPaused(image, partition.Source.Topic))

@@ -39,7 +39,7 @@ public sealed class SchemasService(NodeContext node) : INodeService
         if (node.Configuration.Remote is { } remote && remote.UrlOf(RemoteSettings.RegistryUrl) is { } url
             && node.Configuration.AddressOf(RegistryModule.Port) is null)
         {
-            UseRemote(remote, url);
+            CreateRemoteClients(remote, url);
         }
 
         return Task.CompletedTask;
@@ -47,15 +47,15 @@ public sealed class SchemasService(NodeContext node) : INodeService
 
     /// <summary>The registry for callers that need the latest version of a subject as it is now.</summary>
     /// <param name="caller">Whose rights count; null for all rights.</param>
-    public ISchemaRegistry Current(HttpCaller? caller = null) => _remote ?? Local(caller);
+    public ISchemaRegistry Current(HttpCaller? caller = null) => _remote ?? GetLocalRegistry(caller);
 
     /// <summary>The registry for callers that ask for the latest version with each record. They may get one that is a minute old.</summary>
     /// <inheritdoc cref="Current"/>
-    public ISchemaRegistry Cached(HttpCaller? caller = null) => _remoteCached ?? Local(caller);
+    public ISchemaRegistry Cached(HttpCaller? caller = null) => _remoteCached ?? GetLocalRegistry(caller);
 
     /// <summary>The registry for callers that look up a schema with each record, and must notice its deletion within about a second.</summary>
     /// <inheritdoc cref="Current"/>
-    internal ISchemaRegistry Revalidated(HttpCaller? caller = null) => _remoteRevalidated ?? Local(caller);
+    internal ISchemaRegistry Revalidated(HttpCaller? caller = null) => _remoteRevalidated ?? GetLocalRegistry(caller);
 
     /// <summary>The registry on the cluster's topic, which it begins to read with the first call.</summary>
     /// <exception cref="RegistryException">The node stops.</exception>
@@ -105,11 +105,11 @@ public sealed class SchemasService(NodeContext node) : INodeService
             _hasStopped = true;
         }
 
-        return _isUsed ? CloseAsync() : Task.CompletedTask;
+        return _isUsed ? DisposeRegistriesAsync() : Task.CompletedTask;
     }
 
     /// <summary>A method of its own, so that the stop of an idle node loads no assembly.</summary>
-    private async Task CloseAsync()
+    private async Task DisposeRegistriesAsync()
     {
         if (_registry is { } registry)
         {
@@ -128,7 +128,7 @@ public sealed class SchemasService(NodeContext node) : INodeService
         _remoteHandler?.Dispose();
     }
 
-    private void UseRemote(RemoteSettings remote, Uri url)
+    private void CreateRemoteClients(RemoteSettings remote, Uri url)
     {
         _isUsed = true;
         _remoteHandler = remote.CreateHandler();
@@ -139,5 +139,5 @@ public sealed class SchemasService(NodeContext node) : INodeService
             url.ToString(), new SchemaRegistryOptions { Handler = _remoteHandler, RevalidateAfter = TimeSpan.FromSeconds(1) });
     }
 
-    private ISchemaRegistry Local(HttpCaller? caller) => caller is null ? Open() : Open().For(caller);
+    private ISchemaRegistry GetLocalRegistry(HttpCaller? caller) => caller is null ? Open() : Open().For(caller);
 }

@@ -37,7 +37,7 @@ public sealed class RestServer : IAsyncDisposable
         options ??= new RestOptions();
         var upstream = new Upstream(options);
         var instances = new ConsumerInstances(upstream, logs.CreateLogger("Milena.RestProxy"));
-        var api = new HttpApi("REST proxy", ["application/json"], routes => Map(routes, upstream, instances)) { HasHttp2 = true };
+        var api = new HttpApi("REST proxy", ["application/json"], routes => MapEndpoints(routes, upstream, instances)) { HasHttp2 = true };
         var limits = new HttpLimits { RequestsPerSecond = options.RequestsPerSecond };
         var host = await HttpHost.StartAsync(listen, api, logs, limits, security);
         return new RestServer(upstream, instances, host);
@@ -66,7 +66,7 @@ public sealed class RestServer : IAsyncDisposable
         await _upstream.DisposeAsync();
     }
 
-    private static void Map(IEndpointRouteBuilder routes, Upstream upstream, ConsumerInstances instances)
+    private static void MapEndpoints(IEndpointRouteBuilder routes, Upstream upstream, ConsumerInstances instances)
     {
         V2Endpoints.Map(routes, upstream, instances);
         V3Endpoints.Map(routes, upstream);

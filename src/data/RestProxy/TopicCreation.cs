@@ -11,7 +11,7 @@ internal static class TopicCreation
     /// False if the topic does not appear within <see cref="RestOptions.CreationTimeout"/>. A record that had already been sent would be written once
     /// the topic appears, although its client got an error.
     /// </returns>
-    public static async Task<bool> TryAsync(Producer producer, string topic, RestOptions options, CancellationToken cancellation)
+    public static async Task<bool> TryWaitForTopicAsync(Producer producer, string topic, RestOptions options, CancellationToken cancellation)
     {
         using var timeout = new CancellationTokenSource(options.CreationTimeout, options.Time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);

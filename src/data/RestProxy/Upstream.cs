@@ -33,31 +33,31 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
         }
     }
 
-    public async ValueTask<MilenaClient> ClientAsync(HttpContext context) => (await WayAsync(context)).Client;
+    public async ValueTask<MilenaClient> GetClientAsync(HttpContext context) => (await GetCallerClientsAsync(context)).Client;
 
-    public async ValueTask<ISchemaRegistry> SchemasAsync(HttpContext context) => (await WayAsync(context)).Schemas;
+    public async ValueTask<ISchemaRegistry> GetSchemasAsync(HttpContext context) => (await GetCallerClientsAsync(context)).Schemas;
 
     /// <summary>The codecs that convert JSON to keys and values, and back.</summary>
-    public async ValueTask<RecordCodecs> CodecsAsync(HttpContext context) => (await WayAsync(context)).Codecs;
+    public async ValueTask<RecordCodecs> GetCodecsAsync(HttpContext context) => (await GetCallerClientsAsync(context)).Codecs;
 
     /// <summary>A producer that waits a few milliseconds for more records, for long streams.</summary>
-    public async ValueTask<Producer> LingeringProducerAsync(HttpContext context) => (await WayAsync(context)).LingeringProducer;
+    public async ValueTask<Producer> GetLingeringProducerAsync(HttpContext context) => (await GetCallerClientsAsync(context)).LingeringProducer;
 
     /// <summary>A producer without linger: the records of a request are batched anyway, and its client is waiting.</summary>
-    public async ValueTask<Producer> ProducerAsync(HttpContext context) => (await WayAsync(context)).Producer;
+    public async ValueTask<Producer> GetProducerAsync(HttpContext context) => (await GetCallerClientsAsync(context)).Producer;
 
-    /// <summary>The results of <see cref="ProducerAsync"/> and <see cref="CodecsAsync"/>, once the proxy has served a request.</summary>
-    public (Producer Producer, RecordCodecs Codecs) WritersOf(HttpContext context)
+    /// <summary>The results of <see cref="GetProducerAsync"/> and <see cref="GetCodecsAsync"/>, once the proxy has served a request.</summary>
+    public (Producer Producer, RecordCodecs Codecs) GetProducerAndCodecs(HttpContext context)
     {
-        var clients = WayOf(context);
+        var clients = GetCallerClients(context);
         return (clients.Producer, clients.Codecs);
     }
 
     /// <summary>Gets a client for work that outlives the request.</summary>
     /// <returns>The client, and a handle to dispose when it is no longer needed, or null if there is none.</returns>
-    public async ValueTask<(MilenaClient Client, IDisposable? Share)> HoldAsync(HttpContext context)
+    public async ValueTask<(MilenaClient Client, IDisposable? Share)> RentClientAsync(HttpContext context)
     {
-        var (own, users) = await OpenedAsync(context.RequestAborted);
+        var (own, users) = await WaitUntilOpenAsync(context.RequestAborted);
         if (users is null || context.Caller() is not { } caller)
         {
             return (own.Client, null);
@@ -84,13 +84,13 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
         await own.DisposeAsync();
     }
 
-    private async ValueTask<Way> WayAsync(HttpContext context)
+    private async ValueTask<Way> GetCallerClientsAsync(HttpContext context)
     {
-        await OpenedAsync(context.RequestAborted);
-        return WayOf(context);
+        await WaitUntilOpenAsync(context.RequestAborted);
+        return GetCallerClients(context);
     }
 
-    private Way WayOf(HttpContext context)
+    private Way GetCallerClients(HttpContext context)
     {
         if (!_opened.Task.IsCompletedSuccessfully)
         {
@@ -113,7 +113,7 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
         return share.Value;
     }
 
-    private async ValueTask<(Way Own, PerRequester<Way>? Users)> OpenedAsync(CancellationToken cancellation)
+    private async ValueTask<(Way Own, PerRequester<Way>? Users)> WaitUntilOpenAsync(CancellationToken cancellation)
     {
         try
         {
@@ -128,8 +128,8 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
     /// <summary>The clients that act with one identity: the proxy's own, or a user's.</summary>
     private sealed class Way(MilenaClient client, ISchemaRegistry schemas, bool ownsClient) : IAsyncDisposable
     {
-        private readonly Lazy<Producer> _producer = SharedProducer(client, new ProducerOptions { Linger = TimeSpan.Zero });
-        private readonly Lazy<Producer> _lingeringProducer = SharedProducer(client, new ProducerOptions());
+        private readonly Lazy<Producer> _producer = CreateSharedProducer(client, new ProducerOptions { Linger = TimeSpan.Zero });
+        private readonly Lazy<Producer> _lingeringProducer = CreateSharedProducer(client, new ProducerOptions());
 
         public MilenaClient Client => client;
 
@@ -155,7 +155,7 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
         }
 
         /// <summary>Requests share a producer, so a record that names a wrong partition must not hold up the others.</summary>
-        private static Lazy<Producer> SharedProducer(MilenaClient client, ProducerOptions options) =>
+        private static Lazy<Producer> CreateSharedProducer(MilenaClient client, ProducerOptions options) =>
             new(() => client.CreateProducer(options with { UnknownPartitionTimeout = TimeSpan.Zero }));
     }
 }

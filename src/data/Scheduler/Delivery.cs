@@ -20,7 +20,7 @@ internal sealed record DeliveryResult(bool IsCommitted, IReadOnlyList<(Schedule 
 internal sealed class Delivery(MilenaClient client, SchedulePartition partition, Func<string?> findObstacle) : IAsyncDisposable
 {
     private static readonly DeliveryResult Committed = new(IsCommitted: true, []);
-    private static readonly DeliveryResult Overtaken = new(IsCommitted: false, []);
+    private static readonly DeliveryResult Aborted = new(IsCommitted: false, []);
 
     private readonly ProducerOptions _options = new()
     {
@@ -37,16 +37,16 @@ internal sealed class Delivery(MilenaClient client, SchedulePartition partition,
     private Producer? _producer;
 
     /// <summary>Fences the partition's previous scheduler, and ends the transaction that it has left open.</summary>
-    public Task TakeOverAsync(CancellationToken cancellation) => InTransactionAsync(_ => Task.FromResult(Overtaken), cancellation);
+    public Task TakeOverAsync(CancellationToken cancellation) => RunInTransactionAsync(_ => Task.FromResult(Aborted), cancellation);
 
     /// <param name="reader">The reader from whose index the schedules come.</param>
     /// <exception cref="ClientException">The transaction has failed, or its outcome is unknown.</exception>
     public Task<DeliveryResult> DeliverAsync(List<Schedule> schedules, ScheduleReader reader, CancellationToken cancellation) =>
-        InTransactionAsync(producer => ClaimAndSendAsync(producer, schedules, reader, cancellation), cancellation);
+        RunInTransactionAsync(producer => ClaimAndSendAsync(producer, schedules, reader, cancellation), cancellation);
 
     public ValueTask DisposeAsync() => _producer?.DisposeAsync() ?? ValueTask.CompletedTask;
 
-    private async Task<DeliveryResult> InTransactionAsync(Func<Producer, Task<DeliveryResult>> write, CancellationToken cancellation)
+    private async Task<DeliveryResult> RunInTransactionAsync(Func<Producer, Task<DeliveryResult>> write, CancellationToken cancellation)
     {
         _producer ??= client.CreateProducer(_options);
         var producer = _producer;
@@ -77,7 +77,7 @@ internal sealed class Delivery(MilenaClient client, SchedulePartition partition,
     private async Task<DeliveryResult> ClaimAndSendAsync(
         Producer producer, List<Schedule> schedules, ScheduleReader reader, CancellationToken cancellation)
     {
-        var claimFailure = await ClaimAsync(producer, schedules, reader, cancellation);
+        var claimFailure = await ClaimSchedulesAsync(producer, schedules, reader, cancellation);
         if (claimFailure is not null)
         {
             return claimFailure;
@@ -86,19 +86,19 @@ internal sealed class Delivery(MilenaClient client, SchedulePartition partition,
         // The claim can wait long behind a user's transaction, and delivery may be paused meanwhile.
         if (findObstacle() is not null)
         {
-            return Overtaken;
+            return Aborted;
         }
 
-        return await SendAsync(producer, schedules, cancellation);
+        return await SendToTargetAsync(producer, schedules, cancellation);
     }
 
     /// <summary>Writes the tombstones.</summary>
     /// <returns>Null if each of them directly follows its schedule among the committed records of its key.</returns>
-    private async Task<DeliveryResult?> ClaimAsync(Producer producer, List<Schedule> schedules, ScheduleReader reader, CancellationToken cancellation)
+    private async Task<DeliveryResult?> ClaimSchedulesAsync(Producer producer, List<Schedule> schedules, ScheduleReader reader, CancellationToken cancellation)
     {
         var topic = partition.Source.Topic;
         var partitionId = partition.Source.Partition;
-        var sends = schedules.ConvertAll(schedule => OutcomeOfAsync(
+        var sends = schedules.ConvertAll(schedule => CaptureOutcomeAsync(
             () => producer.SendAsync(topic, schedule.Key, value: null, partition: partitionId, cancellation: CancellationToken.None)));
         await producer.FlushAsync(cancellation);
         var tombstones = await Task.WhenAll(sends).WaitAsync(cancellation);
@@ -112,16 +112,16 @@ internal sealed class Delivery(MilenaClient client, SchedulePartition partition,
         if (firstOffset < 0 || lastOffset - firstOffset != tombstones.Length - 1)
         {
             // Other records lie between the tombstones, where this open transaction hides them from the reader.
-            return Overtaken;
+            return Aborted;
         }
 
         await reader.ReadUpToAsync(firstOffset, cancellation);
-        return schedules.TrueForAll(reader.Index.Contains) ? null : Overtaken;
+        return schedules.TrueForAll(reader.Index.Contains) ? null : Aborted;
     }
 
-    private async Task<DeliveryResult> SendAsync(Producer producer, List<Schedule> schedules, CancellationToken cancellation)
+    private async Task<DeliveryResult> SendToTargetAsync(Producer producer, List<Schedule> schedules, CancellationToken cancellation)
     {
-        var sends = schedules.ConvertAll(schedule => OutcomeOfAsync(() => producer.SendAsync(
+        var sends = schedules.ConvertAll(schedule => CaptureOutcomeAsync(() => producer.SendAsync(
             partition.Target, schedule.DeliveredKey, schedule.Value, schedule.DeliveredHeaders, cancellation: CancellationToken.None)));
         await producer.FlushAsync(cancellation);
         var outcomes = await Task.WhenAll(sends).WaitAsync(cancellation);
@@ -162,7 +162,7 @@ internal sealed class Delivery(MilenaClient client, SchedulePartition partition,
         or ErrorCode.RecordListTooLarge
         or ErrorCode.InvalidTimestamp;
 
-    private static async Task<Outcome> OutcomeOfAsync(Func<ValueTask<RecordPosition>> send)
+    private static async Task<Outcome> CaptureOutcomeAsync(Func<ValueTask<RecordPosition>> send)
     {
         try
         {

@@ -82,8 +82,8 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
 
     /// <summary>The last timestamp at which a delivery was committed, nothing was overdue, or only an obstacle held it back.</summary>
     private long _progressAt;
-    private int _batchRecords = MaxBatchRecords;
-    private bool _isTurnOfRetries;
+    private int _batchSize = MaxBatchRecords;
+    private bool _readsRetriesFirst;
 
     /// <param name="connect">Creates a client with the given options. The scheduler disposes it.</param>
     /// <param name="options">The base of those options, with the clock that decides what is due.</param>
@@ -110,7 +110,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         _retryClock = new MonotonicClock(options.Time);
         _logger = options.Logs.CreateLogger("Milena.Scheduler");
         MarkProgress();
-        _running = SupervisedLoop.Restarts(RecordOutage).Start(RunAsync, _stopping.Token);
+        _running = SupervisedLoop.Restarts(RecordOutage).Start(BuildIndexAndDeliverAsync, _stopping.Token);
     }
 
     /// <summary>The period from a failure that discards the index until the full index is rebuilt.</summary>
@@ -173,7 +173,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         _stopping.Dispose();
     }
 
-    private async Task RunAsync()
+    private async Task BuildIndexAndDeliverAsync()
     {
         var stopping = _stopping.Token;
         using var index = new ScheduleIndex(_indexPath);
@@ -240,7 +240,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
                 }
             }
 
-            var nextMs = FindNextMs(index);
+            var nextMs = FindNextDeliveryMs(index);
             if (nextMs >= NowMs - OverdueAfterMs)
             {
                 MarkProgress();
@@ -249,21 +249,21 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
             if (pause.IsCompleted && nextMs <= NowMs)
             {
                 var pauseMs = MaxWaitMs;
-                var obstacle = ReportObstacle();
+                var obstacle = FindAndLogObstacle();
                 if (obstacle is null)
                 {
-                    pauseMs = await DeliverAsync(reader, delivery, stopping);
+                    pauseMs = await DeliverBatchAsync(reader, delivery, stopping);
                 }
 
-                pause = Delay(pauseMs, stopping);
+                pause = DelayAsync(pauseMs, stopping);
             }
 
             // Wait for new records until the pause ends or, without a pause, until the next schedule is due.
             var readTimeout = pause;
             if (pause.IsCompleted)
             {
-                var wakeUpMs = Math.Min(FindNextMs(index), NowMs + MaxWaitMs);
-                readTimeout = Delay(wakeUpMs - NowMs, stopping);
+                var wakeUpMs = Math.Min(FindNextDeliveryMs(index), NowMs + MaxWaitMs);
+                readTimeout = DelayAsync(wakeUpMs - NowMs, stopping);
             }
 
             await reader.ReadAsync(readTimeout);
@@ -271,12 +271,12 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         while (!stopping.IsCancellationRequested && !isOver());
     }
 
-    private long FindNextMs(ScheduleIndex index) => index.NextMs((long)_retryClock.WallClockLead.TotalMilliseconds);
+    private long FindNextDeliveryMs(ScheduleIndex index) => index.FindNextDeliveryMs((long)_retryClock.WallClockLead.TotalMilliseconds);
 
     private void MarkProgress() => Interlocked.Exchange(ref _progressAt, _options.Time.GetTimestamp());
 
     /// <summary>Finds what holds back a due schedule, and logs it once.</summary>
-    private string? ReportObstacle()
+    private string? FindAndLogObstacle()
     {
         var obstacle = _findObstacle();
         if (obstacle is not null && obstacle != _reportedObstacle)
@@ -294,7 +294,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     }
 
     /// <returns>The milliseconds to wait before the next transaction.</returns>
-    private async Task<long> DeliverAsync(ScheduleReader reader, Delivery delivery, CancellationToken stopping)
+    private async Task<long> DeliverBatchAsync(ScheduleReader reader, Delivery delivery, CancellationToken stopping)
     {
         var index = reader.Index;
         var startedAt = _options.Time.GetTimestamp();
@@ -312,7 +312,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         catch (ClientException e) when (e is not (TopicReplacedException or OffsetLostException or UnreadableRecordException))
         {
             // The transaction may have been committed. The next one would then find its tombstones, and abort.
-            Fail(e, TimeSpan.FromMilliseconds(MinRetryMs));
+            RecordFailure(e, TimeSpan.FromMilliseconds(MinRetryMs));
             return MinRetryMs;
         }
 
@@ -323,16 +323,16 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
             index.Merge();
             MarkProgress();
             Interlocked.Add(ref _delivered, schedules.Count);
-            _batchRecords = Math.Min(MaxBatchRecords, 2 * _batchRecords);
+            _batchSize = Math.Min(MaxBatchRecords, 2 * _batchSize);
         }
         else if (result.Rejected.Count > 0)
         {
-            Postpone(index, result.Rejected);
+            PostponeRejected(index, result.Rejected);
         }
         else
         {
             // A smaller transaction is less likely to conflict with a writer, so deliveries continue while due schedules are replaced all the time.
-            _batchRecords = Math.Max(1, schedules.Count / 2);
+            _batchSize = Math.Max(1, schedules.Count / 2);
         }
 
         return MinIntervalMs - (long)_options.Time.GetElapsedTime(startedAt).TotalMilliseconds;
@@ -341,23 +341,23 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     /// <summary>Alternates between retries and first attempts, so that rejected schedules neither abort nor starve the others.</summary>
     private List<Schedule> ReadBatch(ScheduleIndex index)
     {
-        _isTurnOfRetries = !_isTurnOfRetries;
-        var schedules = ReadSchedules(_isTurnOfRetries);
-        return schedules.Count > 0 ? schedules : ReadSchedules(!_isTurnOfRetries);
+        _readsRetriesFirst = !_readsRetriesFirst;
+        var schedules = ReadSchedules(_readsRetriesFirst);
+        return schedules.Count > 0 ? schedules : ReadSchedules(!_readsRetriesFirst);
 
         List<Schedule> ReadSchedules(bool retries)
         {
             if (retries)
             {
-                return index.ReadRetries(RetryNowMs, _batchRecords);
+                return index.ReadRetries(RetryNowMs, _batchSize);
             }
 
-            return index.ReadDue(NowMs, _batchRecords);
+            return index.ReadDue(NowMs, _batchSize);
         }
     }
 
     /// <summary>A schedule's retry delay equals its lateness so far, which gives exponential backoff.</summary>
-    private void Postpone(ScheduleIndex index, IReadOnlyList<(Schedule Schedule, string Reason)> rejected)
+    private void PostponeRejected(ScheduleIndex index, IReadOnlyList<(Schedule Schedule, string Reason)> rejected)
     {
         var nowMs = NowMs;
         var retryNowMs = RetryNowMs;
@@ -372,16 +372,16 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         Rejected(_logger, _partition.Source, rejected.Count, first.Offset, reason);
     }
 
-    private Task Delay(long milliseconds, CancellationToken stopping) =>
+    private Task DelayAsync(long milliseconds, CancellationToken stopping) =>
         Task.Delay(TimeSpan.FromMilliseconds(Math.Max(0, milliseconds)), _options.Time, stopping);
 
     private void RecordOutage(Exception error, TimeSpan pause)
     {
         _outage = new Outage(_outage?.Since ?? _options.Time.GetTimestamp(), error.Message);
-        Fail(error, pause);
+        RecordFailure(error, pause);
     }
 
-    private void Fail(Exception error, TimeSpan pause)
+    private void RecordFailure(Exception error, TimeSpan pause)
     {
         _failure = error.Message;
         if (!_stopping.IsCancellationRequested)

@@ -15,7 +15,7 @@ internal sealed record Schedule(long Offset, byte[] Key, long DueMs, byte[] Valu
         [.. Headers.Where(header => header.Key is not (Schedules.AtHeader or Schedules.AfterHeader or Schedules.KeyHeader))];
 
     /// <returns>Null for a tombstone, and for a record without a valid time, which only a mirror can bring.</returns>
-    public static Schedule? Of(ConsumedRecord<byte[], byte[]> record)
+    public static Schedule? FromRecord(ConsumedRecord<byte[], byte[]> record)
     {
         if (record is not { Key: { } key, Value: { } value }
             || !Schedules.TryFindDue(record.Headers, record.Timestamp, out var dueMs))

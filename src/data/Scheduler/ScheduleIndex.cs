@@ -21,7 +21,7 @@ internal sealed class ScheduleIndex : IDisposable
         CREATE TABLE records (log_offset INTEGER PRIMARY KEY, checksum INTEGER, key BLOB, value BLOB, headers BLOB);
         """;
 
-    private const string Columns = "SELECT retry, due, log_offset, checksum, key, value, headers FROM by_time LEFT JOIN records USING (log_offset)";
+    private const string SelectSchedules = "SELECT retry, due, log_offset, checksum, key, value, headers FROM by_time LEFT JOIN records USING (log_offset)";
     private const string DeleteRecord = "DELETE FROM records WHERE log_offset = ?1";
 
     /// <summary>Bounds the keys, values and headers that one call reads into memory, beyond its last schedule.</summary>
@@ -51,7 +51,7 @@ internal sealed class ScheduleIndex : IDisposable
     /// <summary>Replaces the schedule of each key, in order. Null removes it.</summary>
     public void Add(IEnumerable<(byte[] Key, Schedule? Schedule)> changes)
     {
-        Write(() =>
+        RunInTransaction(() =>
         {
             foreach (var (key, schedule) in changes)
             {
@@ -66,7 +66,7 @@ internal sealed class ScheduleIndex : IDisposable
                     _file.Execute(DeleteRecord, replaced.Offset);
                 }
 
-                slot = schedule is null ? null : Append(schedule);
+                slot = schedule is null ? null : AppendRecord(schedule);
             }
         });
         if (_unmergedBytes >= MaxUnmergedBytes)
@@ -83,11 +83,11 @@ internal sealed class ScheduleIndex : IDisposable
             return;
         }
 
-        Write(() =>
+        RunInTransaction(() =>
         {
             foreach (var (key, slot) in _unmerged.OrderBy(change => change.Key, KeyComparer.Instance))
             {
-                Replace(key, slot);
+                ReplaceKeyRow(key, slot);
             }
 
             var addedSlots = _unmerged.Values.Where(slot => slot is not null).Select(slot => slot!.Value);
@@ -101,11 +101,11 @@ internal sealed class ScheduleIndex : IDisposable
     }
 
     /// <summary>Takes schedules out of the order of due times. <see cref="ReadRetries"/> returns each from its own time on.</summary>
-    public void Postpone(IEnumerable<(Schedule Schedule, long RetryMs)> retries) => Write(() =>
+    public void Postpone(IEnumerable<(Schedule Schedule, long RetryMs)> retries) => RunInTransaction(() =>
     {
         foreach (var (schedule, retryMs) in retries)
         {
-            if (Find(schedule.Key) is { } slot && slot.Offset == schedule.Offset)
+            if (FindSlot(schedule.Key) is { } slot && slot.Offset == schedule.Offset)
             {
                 _file.Execute("UPDATE by_key SET retry = ?1 WHERE key = ?2", retryMs, schedule.Key);
                 _byTime.Remove(slot);
@@ -116,18 +116,18 @@ internal sealed class ScheduleIndex : IDisposable
 
     /// <summary>The due schedules that were never postponed, by due time and then by offset.</summary>
     public List<Schedule> ReadDue(long nowMs, int maxCount) =>
-        Read(Columns + " WHERE retry = 0 AND due <= ?1 ORDER BY due, log_offset LIMIT ?2", nowMs, maxCount);
+        ReadSchedules(SelectSchedules + " WHERE retry = 0 AND due <= ?1 ORDER BY due, log_offset LIMIT ?2", nowMs, maxCount);
 
     public List<Schedule> ReadRetries(long nowMs, int maxCount) =>
-        Read(Columns + " WHERE retry BETWEEN 1 AND ?1 ORDER BY retry, due, log_offset LIMIT ?2", nowMs, maxCount);
+        ReadSchedules(SelectSchedules + " WHERE retry BETWEEN 1 AND ?1 ORDER BY retry, due, log_offset LIMIT ?2", nowMs, maxCount);
 
     /// <summary>When the next schedule is due or retried; <see cref="long.MaxValue"/> if none waits.</summary>
     /// <param name="retryShiftMs">Converts the times of retries to the clock of the due times.</param>
-    public long NextMs(long retryShiftMs = 0)
+    public long FindNextDeliveryMs(long retryShiftMs = 0)
     {
         using var lockScope = _lock.EnterScope();
-        var nextDueMs = _file.Number("SELECT min(due) FROM by_time WHERE retry = 0") ?? long.MaxValue;
-        var nextRetryMs = _file.Number("SELECT min(retry) FROM by_time WHERE retry > 0");
+        var nextDueMs = _file.QueryScalar("SELECT min(due) FROM by_time WHERE retry = 0") ?? long.MaxValue;
+        var nextRetryMs = _file.QueryScalar("SELECT min(retry) FROM by_time WHERE retry > 0");
         if (nextRetryMs is null)
         {
             return nextDueMs;
@@ -141,11 +141,11 @@ internal sealed class ScheduleIndex : IDisposable
     {
         using var lockScope = _lock.EnterScope();
         // Both tables must agree: neither a cancellation nor a delivery removes a record that by_key lacks.
-        var hasRecord = _file.Number("SELECT 1 FROM records WHERE log_offset = ?1", schedule.Offset) is not null;
-        var hasKey = Find(schedule.Key)?.Offset == schedule.Offset;
+        var hasRecord = _file.QueryScalar("SELECT 1 FROM records WHERE log_offset = ?1", schedule.Offset) is not null;
+        var hasKey = FindSlot(schedule.Key)?.Offset == schedule.Offset;
         if (hasRecord != hasKey)
         {
-            throw _file.Damaged();
+            throw _file.CreateCorruptionError();
         }
 
         return hasRecord;
@@ -168,10 +168,10 @@ internal sealed class ScheduleIndex : IDisposable
             return null;
         }
 
-        var late = _file.Number("SELECT count(*) FROM by_time WHERE retry = 0 AND due < ?1", overdueMs) ?? 0;
-        var postponed = _file.Number("SELECT count(*) FROM by_time WHERE retry > 0") ?? 0;
+        var late = _file.QueryScalar("SELECT count(*) FROM by_time WHERE retry = 0 AND due < ?1", overdueMs) ?? 0;
+        var postponed = _file.QueryScalar("SELECT count(*) FROM by_time WHERE retry > 0") ?? 0;
         long?[] earliest =
-            [_file.Number("SELECT min(due) FROM by_time WHERE retry = 0"), _file.Number("SELECT min(due) FROM by_time WHERE retry > 0")];
+            [_file.QueryScalar("SELECT min(due) FROM by_time WHERE retry = 0"), _file.QueryScalar("SELECT min(due) FROM by_time WHERE retry > 0")];
         return (_byTime.Count, late + postponed, postponed, earliest.Min());
     }
 
@@ -182,7 +182,7 @@ internal sealed class ScheduleIndex : IDisposable
         _file.Dispose();
     }
 
-    private void Write(Action changes)
+    private void RunInTransaction(Action changes)
     {
         using var lockScope = _lock.EnterScope();
         _file.Execute("BEGIN");
@@ -190,23 +190,23 @@ internal sealed class ScheduleIndex : IDisposable
         _file.Execute("COMMIT");
     }
 
-    private Slot Append(Schedule schedule)
+    private Slot AppendRecord(Schedule schedule)
     {
-        var headers = Pack(schedule.Headers);
-        var checksum = ChecksumOf(schedule.Offset, schedule.Key, schedule.DueMs, schedule.Value, headers);
+        var headers = SerializeHeaders(schedule.Headers);
+        var checksum = ComputeChecksum(schedule.Offset, schedule.Key, schedule.DueMs, schedule.Value, headers);
         _file.Execute("INSERT INTO records VALUES (?1, ?2, ?3, ?4, ?5)", schedule.Offset, checksum, schedule.Key, schedule.Value, headers);
         return new Slot(RetryMs: 0, schedule.DueMs, schedule.Offset);
     }
 
     /// <summary>Sets or removes a key's row, and removes its earlier schedule from all tables. A new key takes one statement.</summary>
-    private void Replace(byte[] key, Slot? slot)
+    private void ReplaceKeyRow(byte[] key, Slot? slot)
     {
         if (TryInsert())
         {
             return;
         }
 
-        if (Find(key) is { } earlier)
+        if (FindSlot(key) is { } earlier)
         {
             _byTime.Remove(earlier);
             _file.Execute(DeleteRecord, earlier.Offset);
@@ -227,13 +227,13 @@ internal sealed class ScheduleIndex : IDisposable
         }
     }
 
-    private Slot? Find(byte[] key)
+    private Slot? FindSlot(byte[] key)
     {
         using var rows = _file.Query("SELECT retry, due, log_offset FROM by_key WHERE key = ?1", key);
-        return rows.Read() ? Slot.Of(rows) : null;
+        return rows.Read() ? Slot.FromRow(rows) : null;
     }
 
-    private List<Schedule> Read(string sql, long nowMs, long maxCount)
+    private List<Schedule> ReadSchedules(string sql, long nowMs, long maxCount)
     {
         using var lockScope = _lock.EnterScope();
         var schedules = new List<Schedule>();
@@ -241,24 +241,24 @@ internal sealed class ScheduleIndex : IDisposable
         var bytes = 0L;
         while (bytes < MaxBatchBytes && rows.Read())
         {
-            var (_, dueMs, offset) = Slot.Of(rows);
-            var checksum = rows.Number(3);
-            var key = rows.Bytes(4);
-            var value = rows.Bytes(5);
-            var headers = rows.Bytes(6);
-            if (dueMs > nowMs || checksum != ChecksumOf(offset, key, dueMs, value, headers))
+            var (_, dueMs, offset) = Slot.FromRow(rows);
+            var checksum = rows.GetInt64(3);
+            var key = rows.GetBytes(4);
+            var value = rows.GetBytes(5);
+            var headers = rows.GetBytes(6);
+            if (dueMs > nowMs || checksum != ComputeChecksum(offset, key, dueMs, value, headers))
             {
-                throw _file.Damaged();
+                throw _file.CreateCorruptionError();
             }
 
-            schedules.Add(new Schedule(offset, key, dueMs, value, Unpack(headers)));
+            schedules.Add(new Schedule(offset, key, dueMs, value, DeserializeHeaders(headers)));
             bytes += key.Length + value.Length + headers.Length;
         }
 
         return schedules;
     }
 
-    private static long ChecksumOf(long offset, byte[] key, long dueMs, byte[] value, byte[] headers)
+    private static long ComputeChecksum(long offset, byte[] key, long dueMs, byte[] value, byte[] headers)
     {
         ReadOnlySpan<long> numbers = [offset, dueMs, key.Length, value.Length];
         var checksum = Crc32C.Compute(MemoryMarshal.AsBytes(numbers));
@@ -275,7 +275,7 @@ internal sealed class ScheduleIndex : IDisposable
     /// value   bytes
     /// </code>
     /// </remarks>
-    private static byte[] Pack(IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    private static byte[] SerializeHeaders(IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         using var bytes = new MemoryStream();
         using var writer = new BinaryWriter(bytes);
@@ -289,7 +289,7 @@ internal sealed class ScheduleIndex : IDisposable
         return bytes.ToArray();
     }
 
-    private static List<KeyValuePair<string, byte[]?>> Unpack(byte[] bytes)
+    private static List<KeyValuePair<string, byte[]?>> DeserializeHeaders(byte[] bytes)
     {
         var headers = new List<KeyValuePair<string, byte[]?>>();
         using var reader = new BinaryReader(new MemoryStream(bytes));

@@ -7,7 +7,7 @@ namespace Milena.Scheduler;
 /// <summary>Applies the committed records of a schedule partition to its index, from the beginning on, and only while it is called.</summary>
 internal sealed partial class ScheduleReader : IAsyncDisposable
 {
-    private static readonly ConsumerOptions Reading = new()
+    private static readonly ConsumerOptions ReaderOptions = new()
     {
         ReadCommitted = true,
         OffsetReset = OffsetReset.None,
@@ -21,7 +21,7 @@ internal sealed partial class ScheduleReader : IAsyncDisposable
     private readonly ILogger _logger;
     private readonly Consumer<byte[], byte[]> _consumer;
     private readonly CancellationTokenSource _ending = new();
-    private Task<IReadOnlyList<ConsumedRecord<byte[], byte[]>>>? _polling;
+    private Task<IReadOnlyList<ConsumedRecord<byte[], byte[]>>>? _pendingPoll;
 
     /// <summary>All committed records below this offset are added to the index.</summary>
     private long _position;
@@ -34,7 +34,7 @@ internal sealed partial class ScheduleReader : IAsyncDisposable
         Index = index;
         _logger = logger;
         _horizon = horizon;
-        _consumer = client.CreateConsumer<byte[], byte[]>(options: Reading);
+        _consumer = client.CreateConsumer<byte[], byte[]>(options: ReaderOptions);
         _consumer.Assign(partition.Source);
         _consumer.SeekToBeginning(partition.Source);
     }
@@ -45,7 +45,7 @@ internal sealed partial class ScheduleReader : IAsyncDisposable
     /// <exception cref="ClientException">The partition cannot be read.</exception>
     public async Task ReadAsync(Task timeout)
     {
-        await FetchAsync(timeout);
+        await FetchIntoIndexAsync(timeout);
         Index.Merge();
     }
 
@@ -56,7 +56,7 @@ internal sealed partial class ScheduleReader : IAsyncDisposable
         await using var registration = cancellation.Register(cancelled.SetResult);
         while (_position < offset)
         {
-            await FetchAsync(cancelled.Task);
+            await FetchIntoIndexAsync(cancelled.Task);
             cancellation.ThrowIfCancellationRequested();
         }
 
@@ -72,37 +72,37 @@ internal sealed partial class ScheduleReader : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _ending.CancelAsync();
-        await (_polling ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await (_pendingPoll ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _consumer.DisposeAsync();
         _ending.Dispose();
     }
 
-    private async Task FetchAsync(Task timeout)
+    private async Task FetchIntoIndexAsync(Task timeout)
     {
         // A poll that outlasts the timeout is kept for the next call.
-        _polling ??= _consumer.PollAsync(_ending.Token).AsTask();
-        var polling = _polling;
+        _pendingPoll ??= _consumer.PollAsync(_ending.Token).AsTask();
+        var polling = _pendingPoll;
         await Task.WhenAny(polling, timeout);
         if (!polling.IsCompleted)
         {
             return;
         }
 
-        _polling = null;
+        _pendingPoll = null;
         var records = await polling;
         _partition.ThrowIfReplaced(_client);
         if (records.Count > 0)
         {
-            var changes = records.Where(record => record.Key is not null).Select(record => (record.Key!, ScheduleOf(record)));
+            var changes = records.Where(record => record.Key is not null).Select(record => (record.Key!, ParseSchedule(record)));
             Index.Add(_horizon?.Filter(changes) ?? changes);
         }
 
         _position = _consumer.Position(_partition.Source) ?? _position;
     }
 
-    private Schedule? ScheduleOf(ConsumedRecord<byte[], byte[]> record)
+    private Schedule? ParseSchedule(ConsumedRecord<byte[], byte[]> record)
     {
-        var schedule = Schedule.Of(record);
+        var schedule = Schedule.FromRecord(record);
         if (schedule is null && record.HasValue)
         {
             NoSchedule(_logger, record.TopicPartition, record.Offset);

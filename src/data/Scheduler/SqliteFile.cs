@@ -27,7 +27,7 @@ internal sealed class SqliteFile : IDisposable
         try
         {
             _connection.Open();
-            Check(raw.sqlite3_exec(_connection.Handle, Settings + schema));
+            CheckResult(raw.sqlite3_exec(_connection.Handle, Settings + schema));
         }
         catch
         {
@@ -45,7 +45,7 @@ internal sealed class SqliteFile : IDisposable
     }
 
     /// <returns>The first column of the first row; null if there is none.</returns>
-    public long? Number(string sql, params ReadOnlySpan<object> values)
+    public long? QueryScalar(string sql, params ReadOnlySpan<object> values)
     {
         using var rows = Query(sql, values);
         if (!rows.Read() || rows.IsNull(0))
@@ -53,7 +53,7 @@ internal sealed class SqliteFile : IDisposable
             return null;
         }
 
-        return rows.Number(0);
+        return rows.GetInt64(0);
     }
 
     /// <summary>Prepares each statement once.</summary>
@@ -61,7 +61,7 @@ internal sealed class SqliteFile : IDisposable
     {
         if (!_statements.TryGetValue(sql, out var statement))
         {
-            Check(raw.sqlite3_prepare_v2(_connection.Handle, sql, out statement));
+            CheckResult(raw.sqlite3_prepare_v2(_connection.Handle, sql, out statement));
             _statements[sql] = statement;
         }
 
@@ -69,11 +69,11 @@ internal sealed class SqliteFile : IDisposable
         {
             if (values[index] is byte[] bytes)
             {
-                Check(raw.sqlite3_bind_blob(statement, index + 1, bytes));
+                CheckResult(raw.sqlite3_bind_blob(statement, index + 1, bytes));
             }
             else
             {
-                Check(raw.sqlite3_bind_int64(statement, index + 1, (long)values[index]));
+                CheckResult(raw.sqlite3_bind_int64(statement, index + 1, (long)values[index]));
             }
         }
 
@@ -81,7 +81,7 @@ internal sealed class SqliteFile : IDisposable
     }
 
     /// <summary>The error for content that differs from what was written.</summary>
-    public IOException Damaged() => new($"The index {_path} is damaged, and is built again from the topic.");
+    public IOException CreateCorruptionError() => new($"The index {_path} is damaged, and is built again from the topic.");
 
     public void Dispose()
     {
@@ -94,7 +94,7 @@ internal sealed class SqliteFile : IDisposable
         File.Delete(_path);
     }
 
-    private int Check(int result)
+    private int CheckResult(int result)
     {
         if (result is raw.SQLITE_OK or raw.SQLITE_ROW or raw.SQLITE_DONE)
         {
@@ -108,13 +108,13 @@ internal sealed class SqliteFile : IDisposable
     /// <summary>The result of a query. Its statement can run again once this is disposed.</summary>
     internal readonly struct Rows(SqliteFile file, sqlite3_stmt statement) : IDisposable
     {
-        public bool Read() => file.Check(raw.sqlite3_step(statement)) == raw.SQLITE_ROW;
+        public bool Read() => file.CheckResult(raw.sqlite3_step(statement)) == raw.SQLITE_ROW;
 
         public bool IsNull(int column) => raw.sqlite3_column_type(statement, column) == raw.SQLITE_NULL;
 
-        public long Number(int column) => raw.sqlite3_column_int64(statement, column);
+        public long GetInt64(int column) => raw.sqlite3_column_int64(statement, column);
 
-        public byte[] Bytes(int column) => raw.sqlite3_column_blob(statement, column).ToArray();
+        public byte[] GetBytes(int column) => raw.sqlite3_column_blob(statement, column).ToArray();
 
         /// <remarks>A reset only repeats the error that <see cref="Read"/> has thrown.</remarks>
         public void Dispose() => _ = raw.sqlite3_reset(statement);

@@ -8,7 +8,7 @@ internal readonly record struct Slot(long RetryMs, long DueMs, long Offset)
         (left.RetryMs, left.DueMs, left.Offset).CompareTo((right.RetryMs, right.DueMs, right.Offset)));
 
     /// <summary>Reads the columns <c>retry</c>, <c>due</c> and <c>log_offset</c>.</summary>
-    public static Slot Of(SqliteFile.Rows row) => new(row.Number(0), row.Number(1), row.Number(2));
+    public static Slot FromRow(SqliteFile.Rows row) => new(row.GetInt64(0), row.GetInt64(1), row.GetInt64(2));
 }
 
 /// <summary>Changes the table <c>by_time</c>, and keeps a checksum of it in memory.</summary>
@@ -24,15 +24,15 @@ internal sealed class TimeOrder(SqliteFile file)
 
     private static readonly Slot BeforeAll = new(RetryMs: -1, DueMs: 0, Offset: 0);
 
-    private Slot _scrubbed = BeforeAll;
+    private Slot _lastScrubbed = BeforeAll;
     private int _checksum;
-    private int _checksumAhead;
+    private int _unscrubbedChecksum;
 
     public long Count { get; private set; }
 
-    public void Add(Slot slot) => Change("INSERT INTO by_time VALUES (?1, ?2, ?3)", slot, sign: 1);
+    public void Add(Slot slot) => ChangeRow("INSERT INTO by_time VALUES (?1, ?2, ?3)", slot, sign: 1);
 
-    public void Remove(Slot slot) => Change("DELETE FROM by_time WHERE retry = ?1 AND due = ?2 AND log_offset = ?3", slot, sign: -1);
+    public void Remove(Slot slot) => ChangeRow("DELETE FROM by_time WHERE retry = ?1 AND due = ?2 AND log_offset = ?3", slot, sign: -1);
 
     /// <returns>True if the scrub has reached the end. The next call then begins another.</returns>
     /// <exception cref="IOException">The table differs from what was written.</exception>
@@ -40,18 +40,18 @@ internal sealed class TimeOrder(SqliteFile file)
     {
         using var rows = file.Query(
             "SELECT retry, due, log_offset FROM by_time WHERE (retry, due, log_offset) > (?1, ?2, ?3) ORDER BY retry, due, log_offset",
-            _scrubbed.RetryMs, _scrubbed.DueMs, _scrubbed.Offset);
+            _lastScrubbed.RetryMs, _lastScrubbed.DueMs, _lastScrubbed.Offset);
         var count = 0;
         while (rows.Read())
         {
-            var slot = Slot.Of(rows);
-            if (!IsAhead(slot))
+            var slot = Slot.FromRow(rows);
+            if (!IsUnscrubbed(slot))
             {
-                throw file.Damaged();
+                throw file.CreateCorruptionError();
             }
 
-            _scrubbed = slot;
-            _checksumAhead -= HashOf(slot);
+            _lastScrubbed = slot;
+            _unscrubbedChecksum -= HashSlot(slot);
             count++;
             if (count == maxRows)
             {
@@ -59,34 +59,34 @@ internal sealed class TimeOrder(SqliteFile file)
             }
         }
 
-        if (_checksumAhead != 0)
+        if (_unscrubbedChecksum != 0)
         {
-            throw file.Damaged();
+            throw file.CreateCorruptionError();
         }
 
-        _checksumAhead = _checksum;
-        _scrubbed = BeforeAll;
+        _unscrubbedChecksum = _checksum;
+        _lastScrubbed = BeforeAll;
         return true;
     }
 
-    private void Change(string sql, Slot slot, int sign)
+    private void ChangeRow(string sql, Slot slot, int sign)
     {
         var changedRows = file.Execute(sql, slot.RetryMs, slot.DueMs, slot.Offset);
         if (changedRows != 1)
         {
-            throw file.Damaged();
+            throw file.CreateCorruptionError();
         }
 
-        var change = sign * HashOf(slot);
+        var change = sign * HashSlot(slot);
         Count += sign;
         _checksum += change;
-        if (IsAhead(slot))
+        if (IsUnscrubbed(slot))
         {
-            _checksumAhead += change;
+            _unscrubbedChecksum += change;
         }
     }
 
-    private bool IsAhead(Slot slot) => Slot.Order.Compare(slot, _scrubbed) > 0;
+    private bool IsUnscrubbed(Slot slot) => Slot.Order.Compare(slot, _lastScrubbed) > 0;
 
-    private static int HashOf(Slot slot) => HashCode.Combine(slot.RetryMs, slot.DueMs, slot.Offset);
+    private static int HashSlot(Slot slot) => HashCode.Combine(slot.RetryMs, slot.DueMs, slot.Offset);
 }

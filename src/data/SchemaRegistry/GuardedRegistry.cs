@@ -12,65 +12,65 @@ internal sealed class GuardedRegistry(LocalRegistry registry, HttpCaller caller)
     {
         var found = await registry.GetAsync(id, subject, cancellation);
         var context = subject is null ? SubjectName.DefaultContext : SubjectName.ContextOf(subject);
-        CheckUses(new ContextId(context, id));
+        AuthorizeSchemaId(new ContextId(context, id));
         return found;
     }
 
     public async ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default)
     {
         var found = await registry.GetAsync(guid, cancellation);
-        CheckUses(registry.Log.State.IdOf(guid));
+        AuthorizeSchemaId(registry.Log.State.FindId(guid));
         return found;
     }
 
     public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
-        registry.GetVersionAsync(subject, version, resolved => Check(Operation.Describe, resolved), cancellation);
+        registry.GetVersionAsync(subject, version, resolved => AuthorizeSubject(Operation.Describe, resolved), cancellation);
 
     public async ValueTask<RegisteredSchema> FindAsync(
         string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
     {
-        CheckReferences(schema);
-        return await registry.FindAsync(subject, schema, normalize, resolved => Check(Operation.Describe, resolved), cancellation);
+        AuthorizeReferences(schema);
+        return await registry.FindAsync(subject, schema, normalize, resolved => AuthorizeSubject(Operation.Describe, resolved), cancellation);
     }
 
     public async ValueTask<RegisteredSchema> RegisterAsync(
         string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
     {
-        CheckReferences(schema);
-        return await registry.RegisterAsync(subject, schema, normalize, resolved => Check(Operation.Write, resolved), cancellation);
+        AuthorizeReferences(schema);
+        return await registry.RegisterAsync(subject, schema, normalize, resolved => AuthorizeSubject(Operation.Write, resolved), cancellation);
     }
 
     public ValueTask DeleteSubjectAsync(string subject, CancellationToken cancellation = default) =>
-        registry.DeleteSubjectAsync(subject, resolved => Check(Operation.Delete, resolved), cancellation);
+        registry.DeleteSubjectAsync(subject, resolved => AuthorizeSubject(Operation.Delete, resolved), cancellation);
 
-    private void CheckUses(ContextId? id)
+    private void AuthorizeSchemaId(ContextId? id)
     {
         var isVisible = id is not null
             && registry.Log.State.ById.TryGetValue(id.Value, out var versions)
             && versions.Exists(version => caller.MaySee(version.Subject));
         if (!isVisible)
         {
-            throw Denied(Operation.Describe, "every subject that has the schema");
+            throw CreateDeniedError(Operation.Describe, "every subject that has the schema");
         }
     }
 
-    private void CheckReferences(SchemaDefinition schema)
+    private void AuthorizeReferences(SchemaDefinition schema)
     {
         foreach (var reference in schema.References)
         {
-            Check(Operation.Describe, reference.Subject);
+            AuthorizeSubject(Operation.Describe, reference.Subject);
         }
     }
 
-    private void Check(Operation operation, string subject)
+    private void AuthorizeSubject(Operation operation, string subject)
     {
-        var resource = SubjectPermissions.ResourceOf(subject);
+        var resource = SubjectPermissions.GetAclResource(subject);
         if (!caller.May(operation, resource))
         {
-            throw Denied(operation, $"{resource.Type}:{resource.Name}");
+            throw CreateDeniedError(operation, $"{resource.Type}:{resource.Name}");
         }
     }
 
-    private RegistryException Denied(Operation operation, string resource) =>
+    private RegistryException CreateDeniedError(Operation operation, string resource) =>
         new(HttpAccess.Forbidden, $"{caller.Principal} is denied the operation {operation} on {resource}.");
 }

@@ -50,23 +50,23 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
     {
         var context = subject is null ? SubjectName.DefaultContext : SubjectName.ContextOf(subject);
         var key = new ContextId(context, id);
-        if (Known(Log.State, key) is { } cached)
+        if (FindCachedResponse(Log.State, key) is { } cached)
         {
             return new ValueTask<RegisteredSchema>(cached);
         }
 
-        return new ValueTask<RegisteredSchema>(ReadAsync(key, cancellation));
+        return new ValueTask<RegisteredSchema>(ReadSchemaAsync(key, cancellation));
     }
 
     public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default)
     {
         var state = Log.State;
-        if (state.IdOf(guid) is { } key && Known(state, key) is { } cached)
+        if (state.FindId(guid) is { } key && FindCachedResponse(state, key) is { } cached)
         {
             return new ValueTask<RegisteredSchema>(cached);
         }
 
-        return new ValueTask<RegisteredSchema>(ReadAsync(guid, cancellation));
+        return new ValueTask<RegisteredSchema>(ReadSchemaAsync(guid, cancellation));
     }
 
     public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
@@ -87,53 +87,53 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
 
     /// <param name="check">Called with the subject after aliases are resolved, and throws if it may not be used; null to allow all.</param>
     internal async ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version, Action<string>? check, CancellationToken cancellation) =>
-        await RespondAsync(
+        await TranslateErrorsAsync(
             async () =>
             {
                 var state = await Log.ReadAsync(cancellation);
-                var resolvedSubject = Resolve(state, subject, check);
+                var resolvedSubject = ResolveAndAuthorize(state, subject, check);
                 var number = version ?? VersionNumber.Latest;
-                return Describe(state, VersionNumber.Find(state, resolvedSubject, number, withDeleted: false));
+                return ToRegisteredSchema(state, VersionNumber.Find(state, resolvedSubject, number, withDeleted: false));
             },
             cancellation);
 
     /// <inheritdoc cref="GetVersionAsync(string, int?, Action{string}?, CancellationToken)" path="/param"/>
     internal async ValueTask<RegisteredSchema> FindAsync(
         string subject, SchemaDefinition schema, bool normalize, Action<string>? check, CancellationToken cancellation) =>
-        await RespondAsync(
+        await TranslateErrorsAsync(
             async () =>
             {
                 var state = await Log.ReadAsync(cancellation);
-                var resolvedSubject = Resolve(state, subject, check);
+                var resolvedSubject = ResolveAndAuthorize(state, subject, check);
                 var request = SchemaRequest.Of(schema);
-                var version = Registration.Find(state, resolvedSubject, request, normalize, withDeleted: false);
-                return Describe(state, version);
+                var version = Registration.GetVersionBySchema(state, resolvedSubject, request, normalize, withDeleted: false);
+                return ToRegisteredSchema(state, version);
             },
             cancellation);
 
     /// <inheritdoc cref="GetVersionAsync(string, int?, Action{string}?, CancellationToken)" path="/param"/>
     internal async ValueTask<RegisteredSchema> RegisterAsync(
         string subject, SchemaDefinition schema, bool normalize, Action<string>? check, CancellationToken cancellation) =>
-        await RespondAsync(
+        await TranslateErrorsAsync(
             async () =>
             {
                 var request = SchemaRequest.Of(schema);
                 var version = await Log.RegisterAsync(
-                    state => Registration.Register(state, Resolve(state, subject, check), request, normalize), cancellation);
+                    state => Registration.Register(state, ResolveAndAuthorize(state, subject, check), request, normalize), cancellation);
                 var newest = Log.State;
-                return Describe(newest, newest.VersionsOf(version.Subject).GetValueOrDefault(version.Version, version));
+                return ToRegisteredSchema(newest, newest.VersionsOf(version.Subject).GetValueOrDefault(version.Version, version));
             },
             cancellation);
 
     /// <inheritdoc cref="GetVersionAsync(string, int?, Action{string}?, CancellationToken)" path="/param"/>
-    internal async ValueTask DeleteSubjectAsync(string subject, Action<string>? check, CancellationToken cancellation) => await RespondAsync(
+    internal async ValueTask DeleteSubjectAsync(string subject, Action<string>? check, CancellationToken cancellation) => await TranslateErrorsAsync(
         async () =>
         {
             IReadOnlyList<int>? earlierAttempt = null;
             return await Log.WriteAsync(
                 state =>
                 {
-                    var change = Deletion.DeleteSubject(state, Resolve(state, subject, check), permanent: false, earlierAttempt);
+                    var change = Deletion.DeleteSubject(state, ResolveAndAuthorize(state, subject, check), permanent: false, earlierAttempt);
                     earlierAttempt = change.Result;
                     return change;
                 },
@@ -150,14 +150,14 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
         var state = Log.State;
         try
         {
-            if (KeyOf(state, frame) is not { } key || !state.ById.TryGetValue(key, out var versions))
+            if (FindContextId(state, frame) is not { } key || !state.ById.TryGetValue(key, out var versions))
             {
                 return null;
             }
 
-            return Known(state, key) ?? GetOrCacheResponse(state, versions[0]);
+            return FindCachedResponse(state, key) ?? GetOrCacheResponse(state, versions[0]);
         }
-        catch (Exception e) when (RegistryErrors.Of(e) is { } error)
+        catch (Exception e) when (RegistryErrors.FromException(e) is { } error)
         {
             throw new RegistryException(error.ErrorCode, error.Message, e);
         }
@@ -170,7 +170,7 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
     public bool Has(string subject, SchemaFrame frame)
     {
         var state = Log.State;
-        return KeyOf(state, frame) is { } key
+        return FindContextId(state, frame) is { } key
             && state.ById.TryGetValue(key, out var versions)
             && versions.Exists(version => !version.Deleted && version.Subject == subject);
     }
@@ -183,7 +183,7 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
         {
             await Log.ReadAsync(cancellation, neverFromMemory: true);
         }
-        catch (Exception e) when (RegistryErrors.Of(e) is { } error)
+        catch (Exception e) when (RegistryErrors.FromException(e) is { } error)
         {
             throw new RegistryException(error.ErrorCode, error.Message, e);
         }
@@ -195,15 +195,15 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
         await Log.DisposeAsync();
     }
 
-    private static ContextId? KeyOf(RegistryState state, SchemaFrame frame) => frame switch
+    private static ContextId? FindContextId(RegistryState state, SchemaFrame frame) => frame switch
     {
         { Id: { } id } => new ContextId(SubjectName.DefaultContext, id),
-        { Guid: { } guid } => state.IdOf(guid),
+        { Guid: { } guid } => state.FindId(guid),
         _ => null,
     };
 
     /// <summary>The cached response for an id. It is attached to the version, so it is freed when the schema is permanently deleted.</summary>
-    private RegisteredSchema? Known(RegistryState state, ContextId key)
+    private RegisteredSchema? FindCachedResponse(RegistryState state, ContextId key)
     {
         if (state.ById.TryGetValue(key, out var versions) && _responses.TryGetValue(versions[0], out var cached))
         {
@@ -214,23 +214,23 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
     }
 
     private RegisteredSchema GetOrCacheResponse(RegistryState state, SchemaVersion version) =>
-        _responses.GetValue(version, key => Describe(state, key) with { Subject = null, Version = null });
+        _responses.GetValue(version, key => ToRegisteredSchema(state, key) with { Subject = null, Version = null });
 
     // Separate methods, because a lambda would make the callers above allocate even on the path that does not use it.
-    private Task<RegisteredSchema> ReadAsync(ContextId key, CancellationToken cancellation) =>
-        ReadAsync(
+    private Task<RegisteredSchema> ReadSchemaAsync(ContextId key, CancellationToken cancellation) =>
+        ReadSchemaAsync(
             state => state.ById.ContainsKey(key) ? key : null,
-            () => Log.ReadWithAsync(key, cancellation),
+            () => Log.ReadStateWithSchemaAsync(key, cancellation),
             () => RegistryErrors.SchemaNotFound(key.Id),
             cancellation);
 
-    private Task<RegisteredSchema> ReadAsync(Guid guid, CancellationToken cancellation) =>
-        ReadAsync(state => state.IdOf(guid), () => Log.ReadWithAsync(guid, cancellation), () => RegistryErrors.SchemaNotFound(guid), cancellation);
+    private Task<RegisteredSchema> ReadSchemaAsync(Guid guid, CancellationToken cancellation) =>
+        ReadSchemaAsync(state => state.FindId(guid), () => Log.ReadWithAsync(guid, cancellation), () => RegistryErrors.SchemaNotFound(guid), cancellation);
 
     /// <summary>Responds from memory if the schema is known, because the schema of an id never changes.</summary>
-    private Task<RegisteredSchema> ReadAsync(
+    private Task<RegisteredSchema> ReadSchemaAsync(
         Func<RegistryState, ContextId?> findId, Func<Task<RegistryState>> readNewest, Func<Exception> notFound, CancellationToken cancellation) =>
-        RespondAsync(
+        TranslateErrorsAsync(
             async () =>
             {
                 var state = Log.State;
@@ -244,20 +244,20 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
             },
             cancellation);
 
-    private static string Resolve(RegistryState state, string subject, Action<string>? check)
+    private static string ResolveAndAuthorize(RegistryState state, string subject, Action<string>? check)
     {
-        var resolved = state.Resolve(SubjectName.Qualify(null, subject));
+        var resolved = state.ResolveAlias(SubjectName.Qualify(null, subject));
         check?.Invoke(resolved);
         return resolved;
     }
 
-    private RegisteredSchema Describe(RegistryState state, SchemaVersion version) =>
+    private RegisteredSchema ToRegisteredSchema(RegistryState state, SchemaVersion version) =>
         new(version.Id, SchemaGuid.Of(version), version.Subject, version.Version, Reader.Read(state, version))
         {
             Rules = SchemaRules.Of(version.Metadata, version.RuleSet),
         };
 
-    private static async Task<T> RespondAsync<T>(Func<Task<T>> operation, CancellationToken cancellation)
+    private static async Task<T> TranslateErrorsAsync<T>(Func<Task<T>> operation, CancellationToken cancellation)
     {
         try
         {
@@ -267,7 +267,7 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
         {
             throw new RegistryException(0, "The registry has ended.", e);
         }
-        catch (Exception e) when (RegistryErrors.Of(e) is { } error)
+        catch (Exception e) when (RegistryErrors.FromException(e) is { } error)
         {
             throw new RegistryException(error.ErrorCode, error.Message, e);
         }

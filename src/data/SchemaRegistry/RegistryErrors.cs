@@ -97,7 +97,7 @@ internal static class RegistryErrors
     public static RejectedException Unsupported(string what) => new(501, $"This registry does not serve {what}.");
 
     /// <summary>The API error for an exception; null if it comes neither from the request nor from the cluster.</summary>
-    public static RejectedException? Of(Exception failure) => failure switch
+    public static RejectedException? FromException(Exception failure) => failure switch
     {
         RejectedException rejected => rejected,
         ClientException { Code: ErrorCode.RequestTimedOut } or TimeoutException => TimedOut(failure),

@@ -62,7 +62,7 @@ public sealed class RegistryServer : IAsyncDisposable
     {
         logs ??= NullLoggerFactory.Instance;
         var registry = new LocalRegistry(options, logs);
-        return new RegistryServer(registry, await HostAsync(listen, registry, logs, security: null), ownsRegistry: true);
+        return new RegistryServer(registry, await StartHostAsync(listen, registry, logs, security: null), ownsRegistry: true);
     }
 
     /// <summary>Serves a registry that this process has already.</summary>
@@ -70,7 +70,7 @@ public sealed class RegistryServer : IAsyncDisposable
     /// <exception cref="IOException">The address cannot be listened on.</exception>
     public static async Task<RegistryServer> StartAsync(
         IPEndPoint listen, LocalRegistry registry, ILoggerFactory? logs = null, HttpSecurity? security = null) =>
-        new(registry, await HostAsync(listen, registry, logs ?? NullLoggerFactory.Instance, security), ownsRegistry: false);
+        new(registry, await StartHostAsync(listen, registry, logs ?? NullLoggerFactory.Instance, security), ownsRegistry: false);
 
     /// <summary>Reads the topic, which is created where there is none, and then serves requests. Called once.</summary>
     /// <inheritdoc cref="StartAsync" path="/param[@name='client']"/>
@@ -85,10 +85,10 @@ public sealed class RegistryServer : IAsyncDisposable
         }
     }
 
-    private static Task<HttpHost> HostAsync(IPEndPoint listen, LocalRegistry registry, ILoggerFactory logs, HttpSecurity? security) =>
-        HttpHost.StartAsync(listen, new HttpApi("schema registry", MediaTypes, routes => Map(routes, registry)), logs, security: security);
+    private static Task<HttpHost> StartHostAsync(IPEndPoint listen, LocalRegistry registry, ILoggerFactory logs, HttpSecurity? security) =>
+        HttpHost.StartAsync(listen, new HttpApi("schema registry", MediaTypes, routes => MapEndpoints(routes, registry)), logs, security: security);
 
-    private static void Map(IEndpointRouteBuilder endpoints, LocalRegistry registry)
+    private static void MapEndpoints(IEndpointRouteBuilder endpoints, LocalRegistry registry)
     {
         var routes = new RegistryRoutes(endpoints);
         var log = registry.Log;

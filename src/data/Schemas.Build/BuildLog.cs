@@ -21,13 +21,13 @@ internal sealed class BuildLog(TextWriter output)
     public void Error(Finding finding, string file, string text, int line = 1)
     {
         HasErrors = true;
-        Write("error", finding, $"{file}({line})", text);
+        WriteDiagnostic("error", finding, $"{file}({line})", text);
     }
 
-    public void Warning(Finding finding, string file, string text) => Write("warning", finding, $"{file}(1)", text);
+    public void Warning(Finding finding, string file, string text) => WriteDiagnostic("warning", finding, $"{file}(1)", text);
 
     public void Message(string text) => output.WriteLine(text);
 
-    private void Write(string severity, Finding finding, string location, string text) =>
+    private void WriteDiagnostic(string severity, Finding finding, string location, string text) =>
         output.WriteLine($"{location}: {severity} MILENA{(int)finding:D3}: {text.ReplaceLineEndings(" ")}");
 }

@@ -22,7 +22,7 @@ internal sealed class SchemaBuild(string folder, IReadOnlyList<SchemaItem> items
     /// <returns>False if an error was reported.</returns>
     public async Task<bool> CheckAsync(string codeFile)
     {
-        var files = Read();
+        var files = ReadSchemaFiles();
         if (_log.HasErrors)
         {
             return false;
@@ -35,7 +35,7 @@ internal sealed class SchemaBuild(string folder, IReadOnlyList<SchemaItem> items
         }
 
         var releases = new Releases(folder, _log);
-        await CompareAsync(files, releases);
+        await CheckCompatibilityAsync(files, releases);
         releases.WarnOfMissing(files);
         WarnIfNothingWasCompared(releases);
         return !_log.HasErrors;
@@ -45,9 +45,9 @@ internal sealed class SchemaBuild(string folder, IReadOnlyList<SchemaItem> items
     /// <returns>False if an error was reported.</returns>
     public async Task<bool> ReleaseAsync()
     {
-        var files = Read();
+        var files = ReadSchemaFiles();
         var releases = new Releases(folder, _log);
-        await CompareAsync(files, releases);
+        await CheckCompatibilityAsync(files, releases);
         if (!_log.HasErrors)
         {
             releases.Add(files);
@@ -74,7 +74,7 @@ internal sealed class SchemaBuild(string folder, IReadOnlyList<SchemaItem> items
         }
     }
 
-    private IReadOnlyList<SchemaFile> Read()
+    private IReadOnlyList<SchemaFile> ReadSchemaFiles()
     {
         foreach (var item in _items.Values)
         {
@@ -83,7 +83,7 @@ internal sealed class SchemaBuild(string folder, IReadOnlyList<SchemaItem> items
                 _log.Error(Finding.WrongSetting, item.Path, $"Compatibility is '{item.Compatibility}'. It may be {Level.Names}.");
             }
 
-            var name = SchemaFile.NameOf(folder, item.Path);
+            var name = SchemaFile.GetRelativeName(folder, item.Path);
             if (name.StartsWith("../", StringComparison.Ordinal) || Path.IsPathRooted(name))
             {
                 _log.Error(Finding.WrongSetting, item.Path, $"The file is not within {folder}. Move it there, or set MilenaSchemaFolder.");
@@ -98,7 +98,7 @@ internal sealed class SchemaBuild(string folder, IReadOnlyList<SchemaItem> items
         return SchemaFile.ReadAll(folder, _items.Keys, isReleased: false, _log);
     }
 
-    private async Task CompareAsync(IReadOnlyList<SchemaFile> files, Releases releases)
+    private async Task CheckCompatibilityAsync(IReadOnlyList<SchemaFile> files, Releases releases)
     {
         foreach (var file in files)
         {

@@ -25,7 +25,7 @@ internal sealed partial record SchemaFile(string Path, string Name, string Text,
             {
                 try
                 {
-                    files.Add(Read(path, NameOf(folder, path), parsedFiles, isReleased));
+                    files.Add(ParseFile(path, GetRelativeName(folder, path), parsedFiles, isReleased));
                     pendingPaths.Remove(path);
                 }
                 catch (Exception e) when (e is InvalidSchemaException or IOException or UnauthorizedAccessException)
@@ -45,10 +45,10 @@ internal sealed partial record SchemaFile(string Path, string Name, string Text,
         return files;
     }
 
-    public static string NameOf(string folder, string path) => System.IO.Path.GetRelativePath(folder, path).Replace('\\', '/');
+    public static string GetRelativeName(string folder, string path) => System.IO.Path.GetRelativePath(folder, path).Replace('\\', '/');
 
     /// <returns>Null for a file that is no schema.</returns>
-    public static SchemaFormat? FormatOf(string path) => System.IO.Path.GetExtension(path).ToUpperInvariant() switch
+    public static SchemaFormat? DetectFormat(string path) => System.IO.Path.GetExtension(path).ToUpperInvariant() switch
     {
         ".AVSC" => SchemaFormat.Avro,
         ".PROTO" => SchemaFormat.Protobuf,
@@ -58,12 +58,12 @@ internal sealed partial record SchemaFile(string Path, string Name, string Text,
 
     /// <param name="place">A path as in the messages of registries.</param>
     /// <returns>Counted from 1.</returns>
-    public int LineOf(string place) => (SchemaLocator.FindLine(Schema.Format == SchemaFormat.Protobuf, Text, place) ?? 0) + 1;
+    public int FindLineNumber(string place) => (SchemaLocator.FindLine(Schema.Format == SchemaFormat.Protobuf, Text, place) ?? 0) + 1;
 
-    private static SchemaFile Read(string path, string name, List<SchemaFile> parsedFiles, bool isReleased)
+    private static SchemaFile ParseFile(string path, string name, List<SchemaFile> parsedFiles, bool isReleased)
     {
-        var format = FormatOf(path) ?? throw new InvalidSchemaException("The name of a schema's file ends in .avsc, .proto or .json.");
-        var text = TextOf(path);
+        var format = DetectFormat(path) ?? throw new InvalidSchemaException("The name of a schema's file ends in .avsc, .proto or .json.");
+        var text = ReadNormalizedText(path);
         var references = parsedFiles
             .Where(file => file.Schema.Format == format)
             .Select(file => new ReferencedSchema(file.GetReferenceName(path), file.Text, []))
@@ -83,14 +83,14 @@ internal sealed partial record SchemaFile(string Path, string Name, string Text,
     {
         if (Schema.Format == SchemaFormat.Json)
         {
-            return NameOf(System.IO.Path.GetDirectoryName(referringPath)!, Path);
+            return GetRelativeName(System.IO.Path.GetDirectoryName(referringPath)!, Path);
         }
 
         return Name;
     }
 
     // Line endings differ between checkouts of the same file, and mean nothing in any format.
-    private static string TextOf(string path) => SchemaText.Decode(File.ReadAllBytes(path)).ReplaceLineEndings("\n");
+    private static string ReadNormalizedText(string path) => SchemaText.Decode(File.ReadAllBytes(path)).ReplaceLineEndings("\n");
 
     private static int FindErrorLineNumber(string path, string error)
     {
@@ -105,8 +105,8 @@ internal sealed partial record SchemaFile(string Path, string Name, string Text,
             return int.Parse(location.Groups["line"].ValueSpan, CultureInfo.InvariantCulture);
         }
 
-        var isProtobuf = FormatOf(path) == SchemaFormat.Protobuf;
-        var lineIndex = SchemaLocator.FindLine(isProtobuf, TextOf(path), location.Groups["path"].Value) ?? 0;
+        var isProtobuf = DetectFormat(path) == SchemaFormat.Protobuf;
+        var lineIndex = SchemaLocator.FindLine(isProtobuf, ReadNormalizedText(path), location.Groups["path"].Value) ?? 0;
         return lineIndex + 1;
     }
 

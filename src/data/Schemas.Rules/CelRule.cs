@@ -23,7 +23,7 @@ internal sealed class CelRule
     {
         var scope = new CelScope("now", DateTimeOffset.UtcNow, variables);
         result = null;
-        if (_guard is not null && !IsMeant(scope))
+        if (_guard is not null && !PassesGuard(scope))
         {
             return false;
         }
@@ -32,7 +32,7 @@ internal sealed class CelRule
         return true;
     }
 
-    private bool IsMeant(CelScope scope)
+    private bool PassesGuard(CelScope scope)
     {
         try
         {

@@ -56,7 +56,7 @@ public sealed class DataMigration
     {
         if ((_writer.Schema, _reader.Schema) is (ProtobufSchema before, ProtobufSchema after))
         {
-            return after.IndexesOf(before.ShapeOf(messageIndexes).Name) ?? messageIndexes;
+            return after.FindMessageIndexes(before.GetMessageShape(messageIndexes).Name) ?? messageIndexes;
         }
 
         return messageIndexes;

@@ -129,7 +129,7 @@ public sealed class DataRules
         }
 
         RuleBudget.Begin();
-        var values = ValuesOf(messageIndexes);
+        var values = GetValueConverter(messageIndexes);
         var value = values.Read(data.Span);
         if (_encryptsFields && values.FindUnknown(data.Span) is { } field)
         {
@@ -167,11 +167,11 @@ public sealed class DataRules
         RuleBudget.Begin();
         if (_schema.Rules!.Encrypts)
         {
-            var values = ValuesOf(messageIndexes);
+            var values = GetValueConverter(messageIndexes);
             var hidesAll = !_payload.IsEmpty;
             var hidden = values.ChangeFields(values.Read(data.Span), (place, value) =>
             {
-                var isSecret = value is not null && _schema.Rules.Encrypting.Any(rule => EncryptionRule.Means(rule, _schema.Rules, place));
+                var isSecret = value is not null && _schema.Rules.Encrypting.Any(rule => EncryptionRule.AppliesToField(rule, _schema.Rules, place));
                 hidesAll |= isSecret && place.TypeName is not ("STRING" or "BYTES");
                 return place.TypeName switch
                 {
@@ -199,7 +199,7 @@ public sealed class DataRules
         return text.WrittenSpan.ToArray();
     }
 
-    private DataValues ValuesOf(IReadOnlyList<int>? messageIndexes) =>
+    private DataValues GetValueConverter(IReadOnlyList<int>? messageIndexes) =>
         _values.GetOrAdd(
             messageIndexes is null ? "" : string.Join(',', messageIndexes),
             static (_, of) => DataValues.Of(of.Schema, of.Indexes),

@@ -24,7 +24,7 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
     public SchemaRule? Rebuilding { get; } = rules.FirstOrDefault(rule => rule.Kind == RuleKind.Transform && rule.Type is ("CEL" or "JSONATA"));
 
     /// <summary>The key of each rule that encrypts; null for a rule whose key depends on the record, or which cannot be run.</summary>
-    public IEnumerable<KeyName?> Keys => Enumerable.Range(0, rules.Count).Where(i => rules[i].Encrypts && !HasTwin(i)).Select(i =>
+    public IEnumerable<KeyName?> Keys => Enumerable.Range(0, rules.Count).Where(i => rules[i].Encrypts && !IsShadowedByEarlierRule(i)).Select(i =>
     {
         try
         {
@@ -75,7 +75,7 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
                 }
                 else if (result is false)
                 {
-                    throw Rejected(rule);
+                    throw CreateRejection(rule);
                 }
 
                 problem = value is null ? new RuleException(rule, mode, "Its result is null.") : null;
@@ -89,7 +89,7 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
                 problem = new RuleException(rule, mode, rule.Encrypts ? e.Message : $"{e.Message} The expression is '{rule.Expr}'.", e);
             }
 
-            Act(rule, problem);
+            PerformAction(rule, problem);
         }
 
         // Reset the budget for the caller, which still has to write the value.
@@ -108,11 +108,11 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
             case EncryptionRule.Payload when value is byte[] data:
                 return _encryptions[index].Value.RunOnPayload(data, keys);
             case not EncryptionRule.Payload when rule.Encrypts && values is not null:
-                return HasTwin(index) ? value : _encryptions[index].Value.RunOnFields(value, values, keys);
+                return IsShadowedByEarlierRule(index) ? value : _encryptions[index].Value.RunOnFields(value, values, keys);
             case "CEL":
                 return RunCelRule(index, value);
             case "CEL_FIELD" when values is not null:
-                return HasTwin(index) ? value : ChangeFields(rule, _expressions[index].Value, value, values);
+                return IsShadowedByEarlierRule(index) ? value : RunCelFieldRule(rule, _expressions[index].Value, value, values);
             case "JSONATA":
                 return RunJsonataRule(index, value, values);
             default:
@@ -148,7 +148,7 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
         return values is null ? result : values.OfJson(result);
     }
 
-    private object? ChangeFields(
+    private object? RunCelFieldRule(
         SchemaRule rule, CelRule expression, object? value, DataValues values) => values.ChangeFields(value, (place, field) =>
     {
         if (!Scalars.Contains(place.TypeName))
@@ -176,7 +176,7 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
         {
             if (result is false)
             {
-                throw Rejected(rule, place.FullName);
+                throw CreateRejection(rule, place.FullName);
             }
 
             return field;
@@ -195,7 +195,7 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
     /// Whether to skip a transform because another has the same tags. Only the first registered one runs, as in Confluent's clients, where this
     /// serves key rotation.
     /// </summary>
-    private bool HasTwin(int index)
+    private bool IsShadowedByEarlierRule(int index)
     {
         var rule = rules[index];
         var others = mode == RuleMode.Read ? rules.Skip(index + 1) : rules.Take(index);
@@ -205,14 +205,14 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
                 && other.Tags.Order().SequenceEqual(rule.Tags.Order()));
     }
 
-    private RuleException Rejected(SchemaRule rule, string? field = null)
+    private RuleException CreateRejection(SchemaRule rule, string? field = null)
     {
         var reason = string.IsNullOrEmpty(rule.Doc) ? $"Expr failed: '{rule.Expr}'" : rule.Doc;
         return new RuleException(rule, mode, field is null ? reason : $"{field}: {reason}");
     }
 
     /// <summary>Performs the rule's action for success or for failure.</summary>
-    private void Act(SchemaRule rule, RuleException? problem)
+    private void PerformAction(SchemaRule rule, RuleException? problem)
     {
         var wanted = problem is null ? rule.OnSuccess ?? None : rule.OnFailure ?? Error;
         // A rule that runs in two modes may have one action for each, separated by a comma.

@@ -23,7 +23,7 @@ internal sealed class ValueSchema(SchemaDefinition definition, string? name, par
     public IReadOnlyList<ValueSchema> Imports { get; init; } = [];
 
     /// <summary>Returns the schema that the application gave in place of the type's own, or this schema if it gave none.</summary>
-    public ValueSchema Replaced(SchemaDefinition? given)
+    public ValueSchema WithOverride(SchemaDefinition? given)
     {
         if (given is null)
         {

@@ -59,7 +59,7 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
 
         return keys.PrepareAsync(subject, rules.Keys, RunRules, cancellation);
 
-        void RunRules(IDataKeys dataKeys) => rules.Run(serialize(), messageIndexes, PassedOf(part), dataKeys);
+        void RunRules(IDataKeys dataKeys) => rules.Run(serialize(), messageIndexes, FindRuleToSkip(part), dataKeys);
     }
 
     /// <summary>Fetches the keys that <see cref="RunOnRead"/> will need.</summary>
@@ -69,7 +69,7 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
         string subject;
         try
         {
-            subject = SubjectOfKeys(rules, messageIndexes, part);
+            subject = GetWriterSubject(rules, messageIndexes, part);
         }
         catch (FormatException)
         {
@@ -85,7 +85,7 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
         return keys.PrepareAsync(subject, rules.Keys, RunDecryptingRules, cancellation);
 
         void RunDecryptingRules(IDataKeys dataKeys) =>
-            (rules.Decryption ?? rules.Rules)!.Run(data, messageIndexes, PassedOf(part), dataKeys);
+            (rules.Decryption ?? rules.Rules)!.Run(data, messageIndexes, FindRuleToSkip(part), dataKeys);
     }
 
     /// <returns>The data to write.</returns>
@@ -95,12 +95,12 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
     {
         try
         {
-            var dataKeys = rules.Keys.Count > 0 ? keys?.For(subject) : null;
-            return rules.Run(data, messageIndexes, PassedOf(part), dataKeys);
+            var dataKeys = rules.Keys.Count > 0 ? keys?.GetPreparedKeys(subject) : null;
+            return rules.Run(data, messageIndexes, FindRuleToSkip(part), dataKeys);
         }
         catch (RuleException e) when (e.DeadLetterTopic is not null)
         {
-            Send(e, rules.Describe(data, messageIndexes), part, subject);
+            SendDeadLetter(e, rules.Describe(data, messageIndexes), part, subject);
             throw;
         }
     }
@@ -114,8 +114,8 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
         try
         {
             var data = (ReadOnlyMemory<byte>)bytes.AsMemory(start);
-            var skippedRule = PassedOf(part);
-            var dataKeys = rules.Keys.Count > 0 ? keys?.For(SubjectOfKeys(rules, messageIndexes, part)) : null;
+            var skippedRule = FindRuleToSkip(part);
+            var dataKeys = rules.Keys.Count > 0 ? keys?.GetPreparedKeys(GetWriterSubject(rules, messageIndexes, part)) : null;
             if (rules.Decryption is { } decryption)
             {
                 data = decryption.Run(data, messageIndexes, skippedRule, dataKeys);
@@ -136,23 +136,23 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
         }
         catch (RuleException e) when (e.DeadLetterTopic is not null)
         {
-            Send(e, bytes, part, options.Subject(part.Topic, part.IsKey, rules.RecordName));
+            SendDeadLetter(e, bytes, part, options.Subject(part.Topic, part.IsKey, rules.RecordName));
             throw;
         }
     }
 
     /// <summary>The rule to skip. A record in a dead letter topic has a header with the rule that it failed, and is read without that rule.</summary>
-    private static string? PassedOf(in RecordPart part) =>
+    private static string? FindRuleToSkip(in RecordPart part) =>
         part.Headers.Count > 0 && part.FindHeader(NameHeader) is { } name ? Encoding.UTF8.GetString(name) : null;
 
     /// <summary>The subject that the record was written for.</summary>
-    private string SubjectOfKeys(ReadingRules rules, IReadOnlyList<int>? messageIndexes, in RecordPart part)
+    private string GetWriterSubject(ReadingRules rules, IReadOnlyList<int>? messageIndexes, in RecordPart part)
     {
-        var recordName = rules.Writer is ProtobufSchema file ? file.ShapeOf(messageIndexes).Name : rules.Writer.Name;
+        var recordName = rules.Writer is ProtobufSchema file ? file.GetMessageShape(messageIndexes).Name : rules.Writer.Name;
         return options.Subject(part.Topic, part.IsKey, recordName);
     }
 
-    private void Send(RuleException error, byte[] content, in RecordPart part, string subject)
+    private void SendDeadLetter(RuleException error, byte[] content, in RecordPart part, string subject)
     {
         if (options.DeadLetters is not { } client)
         {
@@ -166,16 +166,16 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
         IReadOnlyList<KeyValuePair<string, byte[]?>> headers =
         [
             .. part.Headers,
-            Header(NameHeader, error.Rule.Name),
-            Header("__rule.mode", error.Mode.ToString().ToUpperInvariant()),
-            Header("__rule.subject", subject),
-            Header("__rule.topic", part.Topic),
-            Header("__rule.exception", error.Problem),
+            CreateHeader(NameHeader, error.Rule.Name),
+            CreateHeader("__rule.mode", error.Mode.ToString().ToUpperInvariant()),
+            CreateHeader("__rule.subject", subject),
+            CreateHeader("__rule.topic", part.Topic),
+            CreateHeader("__rule.exception", error.Problem),
         ];
         var key = part.IsKey ? content : null;
         var value = part.IsKey ? null : content;
         error.DeadLetter = client.Producer.SendAsync(error.DeadLetterTopic!, key, value, headers).AsTask();
     }
 
-    private static KeyValuePair<string, byte[]?> Header(string name, string value) => new(name, Encoding.UTF8.GetBytes(value));
+    private static KeyValuePair<string, byte[]?> CreateHeader(string name, string value) => new(name, Encoding.UTF8.GetBytes(value));
 }

@@ -73,7 +73,7 @@ public static class RegistryServices
                     e = inner;
                 }
 
-                throw Wrong($"The configuration section '{path}' is wrong. {e.Message}");
+                throw CreateValidationError($"The configuration section '{path}' is wrong. {e.Message}");
             }
         }
     }
@@ -95,9 +95,9 @@ public static class RegistryServices
         services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<MilenaRegistryOptions>>(setup));
         services.AddOptions<MilenaRegistryOptions>().Validate(ValidateUrls).ValidateOnStart();
         return services
-            .AddSingleton<ISchemaRegistry>(static provider => new SchemaRegistryClient(OptionsIn(provider).Urls, OptionsIn(provider).Client))
+            .AddSingleton<ISchemaRegistry>(static provider => new SchemaRegistryClient(GetRegistryOptions(provider).Urls, GetRegistryOptions(provider).Client))
             .AddSingleton(static provider =>
-                provider.GetRequiredService<ISchemaRegistry>().AllTypes(OptionsIn(provider).Format, OptionsIn(provider).Serdes));
+                provider.GetRequiredService<ISchemaRegistry>().AllTypes(GetRegistryOptions(provider).Format, GetRegistryOptions(provider).Serdes));
 
         bool ValidateUrls(MilenaRegistryOptions options)
         {
@@ -108,14 +108,14 @@ public static class RegistryServices
             }
             catch (FormatException e)
             {
-                throw Wrong($"The setting '{urlsKey}' is wrong. {e.Message}");
+                throw CreateValidationError($"The setting '{urlsKey}' is wrong. {e.Message}");
             }
         }
     }
 
-    private static MilenaRegistryOptions OptionsIn(IServiceProvider services) => services.GetRequiredService<IOptions<MilenaRegistryOptions>>().Value;
+    private static MilenaRegistryOptions GetRegistryOptions(IServiceProvider services) => services.GetRequiredService<IOptions<MilenaRegistryOptions>>().Value;
 
-    private static OptionsValidationException Wrong(string message) => new(Options.DefaultName, typeof(MilenaRegistryOptions), [message]);
+    private static OptionsValidationException CreateValidationError(string message) => new(Options.DefaultName, typeof(MilenaRegistryOptions), [message]);
 
     private sealed class InitialSetup(Action<MilenaRegistryOptions> configure)
         : ConfigureOptions<MilenaRegistryOptions>(configure);

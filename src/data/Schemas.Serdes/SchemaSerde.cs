@@ -13,23 +13,23 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
     private const byte IdMagicByte = 0;
 
     /// <summary>The magic byte and a big-endian 32-bit schema id.</summary>
-    private const int IdBytes = 5;
+    private const int IdFrameBytes = 5;
 
     private readonly ConcurrentDictionary<(string Topic, bool IsKey, ValueSchema Schema), Target> _targets = new();
     private readonly ConcurrentDictionary<SourceKey, Source> _sources = new();
 
     /// <summary>The first registry lookup for each target. All records that arrive before the response wait for the same lookup.</summary>
     private readonly SharedResults<(string Topic, bool IsKey, ValueSchema Schema), Target> _resolving = new(TimeProvider.System);
-    private readonly Lazy<DataReader<T>> _anyReader = new(() => format.CreateReader(null));
+    private readonly Lazy<DataReader<T>> _schemalessReader = new(() => format.CreateReader(null));
     private readonly RecordRules _rules = new(options, (registry as SchemaRegistryClient)?.Keys);
 
     /// <summary>Whether reading a record needs its schema. Otherwise one reader serves all records.</summary>
     private readonly bool _needsSchema = format.NeedsWritersSchema || options.RunRules || options.ValidateJson;
 
-    private readonly bool _validates = options.ValidateJson && format.Format == SchemaFormat.Json;
+    private readonly bool _validatesJson = options.ValidateJson && format.Format == SchemaFormat.Json;
 
     /// <summary>Whether the options name a version that changes when a newer one is registered.</summary>
-    private readonly bool _follows = options.SchemaId is null && (options.UseLatestVersion || options.UseLatestWithMetadata is not null);
+    private readonly bool _followsLatestVersion = options.SchemaId is null && (options.UseLatestVersion || options.UseLatestWithMetadata is not null);
 
     /// <summary>Whether data of other schema versions is migrated to the version that the options name.</summary>
     private readonly bool _migrates =
@@ -42,63 +42,63 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
     public ValueTask PrepareToWriteAsync(T value, RecordPart part, CancellationToken cancellation = default)
     {
         var schema = format.SchemaOf(value);
-        if (Find(part, schema) is not { } target)
+        if (FindTarget(part, schema) is not { } target)
         {
-            return PrepareFirstAsync(value, part, schema, cancellation);
+            return PrepareFirstWriteAsync(value, part, schema, cancellation);
         }
 
-        if (_follows && target.Renewal.IsCompleted)
+        if (_followsLatestVersion && target.Renewal.IsCompleted)
         {
             // The registry client caches the newest version for a while, so this usually completes at once. If not, records do not wait for it.
-            target.Renewal = RenewAsync(target);
+            target.Renewal = RenewTargetAsync(target);
         }
 
         if (target.Rules is { Keys.Count: > 0 } || target.Next is not null)
         {
-            return PrepareKeysAsync(target, value, part, cancellation);
+            return PrepareWriteKeysAsync(target, value, part, cancellation);
         }
 
         return ValueTask.CompletedTask;
     }
 
-    private async ValueTask PrepareFirstAsync(T value, RecordPart part, ValueSchema schema, CancellationToken cancellation)
+    private async ValueTask PrepareFirstWriteAsync(T value, RecordPart part, ValueSchema schema, CancellationToken cancellation)
     {
         var key = (part.Topic, part.IsKey, schema);
-        var resolved = await _resolving.GetAsync(key, ResolveAsync, cancellation).ConfigureAwait(false);
+        var resolved = await _resolving.GetAsync(key, ResolveTargetAsync, cancellation).ConfigureAwait(false);
         var target = _targets.GetOrAdd(key, resolved);
-        await PrepareKeysAsync(target, value, part, cancellation).ConfigureAwait(false);
+        await PrepareWriteKeysAsync(target, value, part, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Fetches the keys for a value. A newer version that encrypts is activated once its keys are cached.</summary>
-    private async ValueTask PrepareKeysAsync(Target current, T value, RecordPart part, CancellationToken cancellation)
+    private async ValueTask PrepareWriteKeysAsync(Target current, T value, RecordPart part, CancellationToken cancellation)
     {
         var target = current.Next ?? current;
         if (target.Rules is { Keys.Count: > 0 } rules)
         {
-            await _rules.PrepareToWriteAsync(rules, () => Serialize(target, value), target.MessageIndexes, part, target.Subject, cancellation)
+            await _rules.PrepareToWriteAsync(rules, () => SerializeAndValidate(target, value), target.MessageIndexes, part, target.Subject, cancellation)
                 .ConfigureAwait(false);
         }
 
         if (!ReferenceEquals(current, target))
         {
-            Use(target);
+            ActivateTarget(target);
         }
     }
 
-    private void Use(Target target)
+    private void ActivateTarget(Target target)
     {
         _lastTarget = target;
         _targets[(target.Topic, target.IsKey, target.Schema)] = target;
     }
 
     /// <exception cref="FormatException">The data does not pass the checks that the options ask for.</exception>
-    private ReadOnlyMemory<byte> Serialize(Target target, T value)
+    private ReadOnlyMemory<byte> SerializeAndValidate(Target target, T value)
     {
         var data = new ArrayBufferWriter<byte>();
         target.Write(value, data);
-        if (_validates)
+        if (_validatesJson)
         {
-            Validate(target.Registered.Schema, data.WrittenSpan);
+            ValidateJsonData(target.Registered.Schema, data.WrittenSpan);
         }
 
         target.FieldRules?.Check(data.WrittenSpan);
@@ -106,7 +106,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
     }
 
     /// <exception cref="FormatException">The JSON does not fit the schema. The message names the place.</exception>
-    private static void Validate(ParsedSchema schema, ReadOnlySpan<byte> data)
+    private static void ValidateJsonData(ParsedSchema schema, ReadOnlySpan<byte> data)
     {
         if (!schema.IsData(data))
         {
@@ -118,7 +118,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
 
     public void Write(T value, IBufferWriter<byte> destination, ref RecordPart part)
     {
-        var target = Find(part, format.SchemaOf(value))
+        var target = FindTarget(part, format.SchemaOf(value))
             ?? throw new InvalidOperationException($"{nameof(PrepareToWriteAsync)} has to complete before the value is written.");
         var header = part.IsKey ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader;
         if (options.IdInHeader)
@@ -132,13 +132,13 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
             destination.Write(target.Frame);
         }
 
-        if (target.Rules is null && target.FieldRules is null && !_validates)
+        if (target.Rules is null && target.FieldRules is null && !_validatesJson)
         {
             target.Write(value, destination);
         }
         else
         {
-            var data = Serialize(target, value);
+            var data = SerializeAndValidate(target, value);
             if (target.Rules is not null)
             {
                 data = _rules.RunOnWritten(target.Rules, data, target.MessageIndexes, part, target.Subject);
@@ -155,7 +155,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
             return ValueTask.CompletedTask;
         }
 
-        var source = FindLast(bytes, part);
+        var source = MatchLastSource(bytes, part);
         if (source is null)
         {
             if (!TryReadFrame(bytes, part, out var frame, out _))
@@ -163,28 +163,28 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
                 return ValueTask.CompletedTask;
             }
 
-            var key = KeyOf(frame, part);
+            var key = CreateSourceKey(frame, part);
             if (!_sources.TryGetValue(key, out source) || source.IsOutdated)
             {
-                return PrepareFirstAsync(key, bytes.ToArray(), part, cancellation);
+                return PrepareFirstReadAsync(key, bytes.ToArray(), part, cancellation);
             }
         }
 
         if (source.Newest is not null && source.Renewal.IsCompleted)
         {
-            source.Renewal = RenewAsync(source);
+            source.Renewal = RenewSourceAsync(source);
         }
 
-        return PrepareKeysAsync(source, bytes, part, cancellation);
+        return PrepareReadKeysAsync(source, bytes, part, cancellation);
     }
 
-    private async ValueTask PrepareFirstAsync(SourceKey key, byte[] bytes, RecordPart part, CancellationToken cancellation)
+    private async ValueTask PrepareFirstReadAsync(SourceKey key, byte[] bytes, RecordPart part, CancellationToken cancellation)
     {
-        await LoadAsync(key, cancellation).ConfigureAwait(false);
-        await PrepareKeysAsync(_sources[key], bytes, part, cancellation).ConfigureAwait(false);
+        await LoadSourceAsync(key, cancellation).ConfigureAwait(false);
+        await PrepareReadKeysAsync(_sources[key], bytes, part, cancellation).ConfigureAwait(false);
     }
 
-    private ValueTask PrepareKeysAsync(Source source, ReadOnlySpan<byte> bytes, in RecordPart part, CancellationToken cancellation)
+    private ValueTask PrepareReadKeysAsync(Source source, ReadOnlySpan<byte> bytes, in RecordPart part, CancellationToken cancellation)
     {
         if (source.Rules is { Keys.Count: > 0 } rules && TryReadFrame(bytes, part, out var frame, out var length))
         {
@@ -196,9 +196,9 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
 
     public T Read(ReadOnlySpan<byte> bytes, RecordPart part)
     {
-        if (FindLast(bytes, part) is { } last)
+        if (MatchLastSource(bytes, part) is { } last)
         {
-            return RunRulesAndRead(last, bytes, IdBytes, messageIndexes: null, part);
+            return RunRulesAndRead(last, bytes, IdFrameBytes, messageIndexes: null, part);
         }
 
         if (!TryReadFrame(bytes, part, out var frame, out var length))
@@ -210,10 +210,10 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
 
         if (!_needsSchema)
         {
-            return _anyReader.Value(bytes[length..]);
+            return _schemalessReader.Value(bytes[length..]);
         }
 
-        var source = _sources.GetValueOrDefault(KeyOf(frame, part))
+        var source = _sources.GetValueOrDefault(CreateSourceKey(frame, part))
             ?? throw new InvalidOperationException($"{nameof(PrepareToReadAsync)} has to complete before the bytes are read.");
         if (frame.Id is not null && source.IsKnown && format.Format != SchemaFormat.Protobuf)
         {
@@ -237,7 +237,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
     }
 
     /// <summary>With migration, the key includes the topic, because the reader's version depends on the topic's subject.</summary>
-    private SourceKey KeyOf(SchemaFrame frame, in RecordPart part)
+    private SourceKey CreateSourceKey(SchemaFrame frame, in RecordPart part)
     {
         if (_migrates)
         {
@@ -249,9 +249,9 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
 
     /// <summary>Returns the source of the previous record if these bytes begin with the same schema id, which saves a lookup.</summary>
     /// <remarks>The field is read only once, because consumers on other threads may replace it at any time.</remarks>
-    private Source? FindLast(ReadOnlySpan<byte> bytes, in RecordPart part)
+    private Source? MatchLastSource(ReadOnlySpan<byte> bytes, in RecordPart part)
     {
-        if (_lastSource is not { Key.Id: { } id } last || !HasIdPrefix(bytes, id) || HeaderOf(part) is not null)
+        if (_lastSource is not { Key.Id: { } id } last || !HasIdPrefix(bytes, id) || FindSchemaHeader(part) is not null)
         {
             return null;
         }
@@ -266,9 +266,9 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
     }
 
     private static bool HasIdPrefix(ReadOnlySpan<byte> bytes, int id) =>
-        bytes.Length >= IdBytes && bytes[0] == IdMagicByte && BinaryPrimitives.ReadInt32BigEndian(bytes[1..]) == id;
+        bytes.Length >= IdFrameBytes && bytes[0] == IdMagicByte && BinaryPrimitives.ReadInt32BigEndian(bytes[1..]) == id;
 
-    private static byte[]? HeaderOf(in RecordPart part)
+    private static byte[]? FindSchemaHeader(in RecordPart part)
     {
         if (part.Headers.Count == 0)
         {
@@ -283,7 +283,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
     private bool TryReadFrame(
         ReadOnlySpan<byte> bytes, in RecordPart part, [System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out SchemaFrame? frame, out int length)
     {
-        if (HeaderOf(part) is { } header && SchemaFrame.TryRead(header, format.Format, out frame, out _))
+        if (FindSchemaHeader(part) is { } header && SchemaFrame.TryRead(header, format.Format, out frame, out _))
         {
             length = 0;
             return frame is not null;
@@ -292,7 +292,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         return SchemaFrame.TryRead(bytes, format.Format, out frame, out length) && frame is not null;
     }
 
-    private Target? Find(in RecordPart part, ValueSchema schema)
+    private Target? FindTarget(in RecordPart part, ValueSchema schema)
     {
         if (_lastTarget is { } last && last.IsFor(part, schema))
         {
@@ -308,7 +308,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         return target;
     }
 
-    private async Task<Target> ResolveAsync((string Topic, bool IsKey, ValueSchema Schema) key)
+    private async Task<Target> ResolveTargetAsync((string Topic, bool IsKey, ValueSchema Schema) key)
     {
         var (topic, isKey, schema) = key;
         var subject = options.Subject(topic, isKey, schema.Name);
@@ -319,7 +319,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
                 $"The schema {registered.Id} of '{subject}' is one of {registered.Schema.Format}, and the serializer writes {format.Format}.");
         }
 
-        await CheckAsync(subject, schema, registered).ConfigureAwait(false);
+        await CheckCanWriteWithAsync(subject, schema, registered).ConfigureAwait(false);
         var messageIndexes = GetMessageIndexes(schema, registered);
         var frame = new ArrayBufferWriter<byte>();
         CreateFrame(registered, messageIndexes).Write(frame);
@@ -341,12 +341,12 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
             return await registry.GetAsync(id, subject).ConfigureAwait(false);
         }
 
-        if (_follows)
+        if (_followsLatestVersion)
         {
-            return await GetLatestAsync(subject).ConfigureAwait(false);
+            return await GetLatestVersionAsync(subject).ConfigureAwait(false);
         }
 
-        return await RegisterAsync(subject, schema).ConfigureAwait(false);
+        return await RegisterOrFindSchemaAsync(subject, schema).ConfigureAwait(false);
     }
 
     private IReadOnlyList<int> GetMessageIndexes(ValueSchema schema, RegisteredSchema registered)
@@ -354,7 +354,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         // The registered file may list its messages in another order than the file that the type was generated from.
         if (registered.Schema is ProtobufSchema file && options.Schema is null && schema.Name is { } name)
         {
-            return file.IndexesOf(name) ?? schema.MessageIndexes;
+            return file.FindMessageIndexes(name) ?? schema.MessageIndexes;
         }
 
         return schema.MessageIndexes;
@@ -371,7 +371,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         return SchemaFrame.OfId(registered.Id, messageIndexes);
     }
 
-    private ValueTask<RegisteredSchema> GetLatestAsync(string subject)
+    private ValueTask<RegisteredSchema> GetLatestVersionAsync(string subject)
     {
         if (options.UseLatestWithMetadata is { } properties)
         {
@@ -382,7 +382,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
     }
 
     /// <exception cref="InvalidSchemaException">The serializer must not write values of its own schema with the registered one.</exception>
-    private async Task CheckAsync(string subject, ValueSchema ownSchema, RegisteredSchema registered)
+    private async Task CheckCanWriteWithAsync(string subject, ValueSchema ownSchema, RegisteredSchema registered)
     {
         if (!options.RunRules && registered.Rules is { Encrypts: true })
         {
@@ -390,7 +390,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
                 $"The schema {registered.Id} of '{subject}' encrypts data, which would be written in clear without {nameof(options.RunRules)}.");
         }
 
-        var writesOwnSchema = !_follows && options.SchemaId is null;
+        var writesOwnSchema = !_followsLatestVersion && options.SchemaId is null;
         if (writesOwnSchema && !options.AutoRegister)
         {
             await DataRules.RequireEncryptionKeptAsync(registry, subject, registered).ConfigureAwait(false);
@@ -424,29 +424,29 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         new(import.Name!, import.Definition.Text, [.. import.Imports.Select(ToReferencedSchema)]);
 
     /// <summary>Switches the target to a newer schema version, if there is one.</summary>
-    private async Task RenewAsync(Target target)
+    private async Task RenewTargetAsync(Target target)
     {
         RegisteredSchema? latest = null;
         try
         {
-            latest = await GetLatestAsync(target.Subject).ConfigureAwait(false);
+            latest = await GetLatestVersionAsync(target.Subject).ConfigureAwait(false);
             if (latest.Id != (target.Next ?? target).Registered.Id)
             {
-                var next = await ResolveAsync((target.Topic, target.IsKey, target.Schema)).ConfigureAwait(false);
+                var next = await ResolveTargetAsync((target.Topic, target.IsKey, target.Schema)).ConfigureAwait(false);
                 if (next.Rules is { Keys.Count: > 0 })
                 {
                     target.Next = next;
                 }
                 else
                 {
-                    Use(next);
+                    ActivateTarget(next);
                 }
             }
         }
         catch (InvalidSchemaException e) when (latest?.Rules is { Encrypts: true } && target.Registered.Rules is not { Encrypts: true })
         {
             // Continuing with the current version would write in clear what the subject now encrypts.
-            Use(target with { Write = (_, _) => throw new InvalidSchemaException(e.Message, e), Renewal = Task.CompletedTask });
+            ActivateTarget(target with { Write = (_, _) => throw new InvalidSchemaException(e.Message, e), Renewal = Task.CompletedTask });
         }
         catch (Exception e) when (e is RegistryException or InvalidSchemaException)
         {
@@ -454,13 +454,13 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         }
     }
 
-    private async Task<RegisteredSchema> RegisterAsync(string subject, ValueSchema schema)
+    private async Task<RegisteredSchema> RegisterOrFindSchemaAsync(string subject, ValueSchema schema)
     {
         var references = new List<SchemaReference>(schema.Definition.References);
         foreach (var import in schema.Imports)
         {
             var name = import.Name!;
-            var registered = await RegisterAsync(name, import).ConfigureAwait(false);
+            var registered = await RegisterOrFindSchemaAsync(name, import).ConfigureAwait(false);
             // Only newer registries return the version in the response to a registration.
             if (registered.Version is null)
             {
@@ -481,25 +481,25 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         return await registry.FindAsync(subject, definition, options.Normalize).ConfigureAwait(false);
     }
 
-    private async Task LoadAsync(SourceKey key, CancellationToken cancellation)
+    private async Task LoadSourceAsync(SourceKey key, CancellationToken cancellation)
     {
         Source source;
         try
         {
             var registered = await GetSchemaByIdOrGuidAsync(key, cancellation).ConfigureAwait(false);
-            source = await MakeSourceAsync(key, registered).ConfigureAwait(false);
+            source = await CreateSourceAsync(key, registered).ConfigureAwait(false);
         }
         catch (RegistryException e) when (IsMissingOrInvalidSchema(e) || WasReadWithoutSchema(key))
         {
             // Cache the result: the registry will hardly give another response for the next record. Also, data that was
             // already read without its schema is still read that way while the registry is down.
-            if (format.NeedsWritersSchema || _validates)
+            if (format.NeedsWritersSchema || _validatesJson)
             {
                 source = Source.Unreadable(key, e.Message, e);
             }
             else
             {
-                source = new Source(key, _anyReader.Value, isKnown: false);
+                source = new Source(key, _schemalessReader.Value, isKnown: false);
             }
         }
         catch (InvalidSchemaException e)
@@ -532,7 +532,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         && _sources.TryGetValue(key, out var previous)
         && previous is { IsKnown: false, IsReadable: true };
 
-    private async Task<Source> MakeSourceAsync(SourceKey key, RegisteredSchema writer)
+    private async Task<Source> CreateSourceAsync(SourceKey key, RegisteredSchema writer)
     {
         if (writer.Schema.Format != format.Format)
         {
@@ -541,18 +541,18 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
 
         if (!options.RunRules)
         {
-            return new Source(key, ReaderOf(writer));
+            return new Source(key, GetDataReader(writer));
         }
 
         if (!_migrates)
         {
-            return new Source(key, ReaderOf(writer)) { Rules = ReadingRules.Of([writer]) };
+            return new Source(key, GetDataReader(writer)) { Rules = ReadingRules.Of([writer]) };
         }
 
         IReadOnlyList<RegisteredSchema> versions = [writer];
-        if (SubjectOf(key, writer) is { } subject)
+        if (FindSubject(key, writer) is { } subject)
         {
-            var readerId = await ReaderIdAsync(subject).ConfigureAwait(false);
+            var readerId = await GetReaderSchemaIdAsync(subject).ConfigureAwait(false);
             versions = await VersionsBetween.FindAsync(registry, subject, writer, readerId).ConfigureAwait(false);
         }
 
@@ -560,7 +560,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         var readerVersion = versions[^1];
         var schemaAfterRules = rules?.Migration is null ? writer : readerVersion;
         var followsNewest = options.SchemaId is null && readerVersion.Subject is not null;
-        return new Source(key, ReaderOf(schemaAfterRules))
+        return new Source(key, GetDataReader(schemaAfterRules))
         {
             Rules = rules,
             Newest = followsNewest ? readerVersion : null,
@@ -568,7 +568,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
     }
 
     /// <returns>Null for the newest version.</returns>
-    private async Task<int?> ReaderIdAsync(string subject)
+    private async Task<int?> GetReaderSchemaIdAsync(string subject)
     {
         if (options.SchemaId is { } id)
         {
@@ -582,7 +582,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
 
         try
         {
-            var latest = await GetLatestAsync(subject).ConfigureAwait(false);
+            var latest = await GetLatestVersionAsync(subject).ConfigureAwait(false);
             return latest.Id;
         }
         catch (RegistryException e) when (e.ErrorCode is >= 40400 and < 40500)
@@ -592,7 +592,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
     }
 
     /// <returns>Null if subjects are named after the schema and the schema has no name. There are no other versions in that case.</returns>
-    private string? SubjectOf(SourceKey key, RegisteredSchema writer)
+    private string? FindSubject(SourceKey key, RegisteredSchema writer)
     {
         try
         {
@@ -604,31 +604,31 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         }
     }
 
-    private DataReader<T> ReaderOf(RegisteredSchema schema)
+    private DataReader<T> GetDataReader(RegisteredSchema schema)
     {
         if (format.NeedsWritersSchema)
         {
             return format.CreateReader(schema.Schema);
         }
 
-        return _validates ? ValidateAndRead : _anyReader.Value;
+        return _validatesJson ? ValidateAndRead : _schemalessReader.Value;
 
         T ValidateAndRead(ReadOnlySpan<byte> data)
         {
-            Validate(schema.Schema, data);
-            return _anyReader.Value(data);
+            ValidateJsonData(schema.Schema, data);
+            return _schemalessReader.Value(data);
         }
     }
 
     /// <summary>Switches the source to a newer schema version, if there is one.</summary>
-    private async Task RenewAsync(Source source)
+    private async Task RenewSourceAsync(Source source)
     {
         try
         {
-            var latest = await GetLatestAsync(source.Newest!.Subject!).ConfigureAwait(false);
+            var latest = await GetLatestVersionAsync(source.Newest!.Subject!).ConfigureAwait(false);
             if (latest.Id != source.Newest.Id)
             {
-                await LoadAsync(source.Key, CancellationToken.None).ConfigureAwait(false);
+                await LoadSourceAsync(source.Key, CancellationToken.None).ConfigureAwait(false);
             }
         }
         catch (RegistryException)
@@ -669,7 +669,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
     {
         private const int SecondsBeforeNextTry = 10;
 
-        private readonly long _since = Environment.TickCount64;
+        private readonly long _createdAtMs = Environment.TickCount64;
 
         public SourceKey Key { get; } = key;
 
@@ -689,7 +689,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         public Task Renewal { get; set; } = Task.CompletedTask;
 
         /// <summary>Whether to ask the registry again: the schema may have been registered in the meantime.</summary>
-        public bool IsOutdated => !IsKnown && Environment.TickCount64 - _since > SecondsBeforeNextTry * 1000;
+        public bool IsOutdated => !IsKnown && Environment.TickCount64 - _createdAtMs > SecondsBeforeNextTry * 1000;
 
         public static Source Unreadable(SourceKey key, string problem, Exception? inner = null) =>
             new(key, _ => throw new FormatException(problem, inner), isKnown: false) { IsReadable = false };

@@ -71,12 +71,12 @@ public static class SubjectNames
     public static SubjectNaming Topic { get; } = static (topic, isKey, _) => isKey ? $"{topic}-key" : $"{topic}-value";
 
     /// <summary><c>shop.Order</c>: one schema for a record type, in all topics (<c>RecordNameStrategy</c>).</summary>
-    public static SubjectNaming Record { get; } = static (_, _, recordName) => Known(recordName);
+    public static SubjectNaming Record { get; } = static (_, _, recordName) => RequireRecordName(recordName);
 
     /// <summary><c>orders-shop.Order</c>: a topic has records of several types (<c>TopicRecordNameStrategy</c>).</summary>
-    public static SubjectNaming TopicRecord { get; } = static (topic, _, recordName) => $"{topic}-{Known(recordName)}";
+    public static SubjectNaming TopicRecord { get; } = static (topic, _, recordName) => $"{topic}-{RequireRecordName(recordName)}";
 
-    private static string Known(string? recordName) =>
+    private static string RequireRecordName(string? recordName) =>
         recordName ?? throw new InvalidOperationException(
             $"The schema has no name that its subject could have: use {nameof(SubjectNames)}.{nameof(Topic)}.");
 }

@@ -24,20 +24,20 @@ public static class SchemaSerdes
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode("Code for each pair of a type and a schema is made at run time.")]
     public static ISerde<T> Avro<T>(this ISchemaRegistry registry, SchemaSerdeOptions? options = null) =>
-        Find<T>(
+        GetOrCreateSerde<T>(
             registry, SchemaFormat.Avro, options,
-            static options => ApacheAvro.IsFor(typeof(T)) ? new ApacheAvro<T>(options.Schema) : new PlainAvro<T>(options.Schema));
+            static options => ApacheAvro.IsLibraryType(typeof(T)) ? new ApacheAvro<T>(options.Schema) : new PlainAvro<T>(options.Schema));
 
     /// <summary>JSON with a JSON Schema, by <c>System.Text.Json</c>.</summary>
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode("System.Text.Json makes code at run time, unless the options have a source-generated resolver.")]
     public static ISerde<T> Json<T>(this ISchemaRegistry registry, SchemaSerdeOptions? options = null) =>
-        Find<T>(registry, SchemaFormat.Json, options, static options => new ClrJsonFormat<T>(options.Json, options.Schema));
+        GetOrCreateSerde<T>(registry, SchemaFormat.Json, options, static options => new ClrJsonFormat<T>(options.Json, options.Schema));
 
     /// <summary>Protobuf, for classes that protoc has generated.</summary>
     public static ISerde<T> Protobuf<T>(this ISchemaRegistry registry, SchemaSerdeOptions? options = null)
         where T : class, IMessage<T>, new() =>
-        Find<T>(registry, SchemaFormat.Protobuf, options, static options => new ProtobufMessages<T>(options.Schema));
+        GetOrCreateSerde<T>(registry, SchemaFormat.Protobuf, options, static options => new ProtobufMessages<T>(options.Schema));
 
     /// <summary>One format for all types, for <see cref="ClientOptions.DefaultSerdes"/>. Classes that protoc has generated are Protobuf.</summary>
     /// <remarks>With <see cref="SchemaFormat.Protobuf"/>, any other type throws a <see cref="NotSupportedException"/> when it is used.</remarks>
@@ -46,7 +46,7 @@ public static class SchemaSerdes
     public static ISerdeSource AllTypes(this ISchemaRegistry registry, SchemaFormat format, SchemaSerdeOptions? options = null) =>
         new Source(registry, format, options);
 
-    private static ISerde<T> Find<T>(
+    private static ISerde<T> GetOrCreateSerde<T>(
         ISchemaRegistry registry, SchemaFormat format, SchemaSerdeOptions? options, Func<SchemaSerdeOptions, DataFormat<T>> createFormat)
     {
         var serdes = Cache.GetOrCreateValue(registry);
@@ -76,9 +76,9 @@ public static class SchemaSerdes
     {
         private readonly ConcurrentDictionary<Type, object> _serdes = new();
 
-        public ISerde<T> For<T>() => (ISerde<T>)_serdes.GetOrAdd(typeof(T), static (_, source) => source.Make<T>(), this);
+        public ISerde<T> For<T>() => (ISerde<T>)_serdes.GetOrAdd(typeof(T), static (_, source) => source.CreateSerde<T>(), this);
 
-        private object Make<T>()
+        private object CreateSerde<T>()
         {
             if (typeof(T).IsAssignableTo(typeof(IMessage)))
             {

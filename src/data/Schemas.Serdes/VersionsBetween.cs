@@ -4,11 +4,11 @@ namespace Milena.Schemas.Serdes;
 internal static class VersionsBetween
 {
     private const int MaxExamined = 1000;
-    private const int NotFound = 40400;
-    private const int NextKindOfError = 40900;
+    private const int FirstNotFoundCode = 40400;
+    private const int FirstConflictCode = 40900;
 
     /// <summary>A version that this client cannot parse must not keep it from reading the others.</summary>
-    private const int NotUnderstood = 42201;
+    private const int InvalidSchemaCode = 42201;
 
     /// <param name="reader">The schema id of the reader's version; null for the newest version.</param>
     /// <returns>
@@ -26,7 +26,7 @@ internal static class VersionsBetween
             return [writer];
         }
 
-        var latest = await GetAsync(registry, subject, version: null).ConfigureAwait(false);
+        var latest = await FindVersionAsync(registry, subject, version: null).ConfigureAwait(false);
         if (latest is not { Version: { } latestVersion })
         {
             return [writer];
@@ -43,7 +43,7 @@ internal static class VersionsBetween
         for (var version = newest; version > 0 && version > newest - MaxExamined; version--)
         {
             // Skip permanently deleted versions. Soft-deleted versions count: data written with them may exist, and needs their migration rules.
-            if (await GetAsync(registry, subject, version).ConfigureAwait(false) is not { } schema)
+            if (await FindVersionAsync(registry, subject, version).ConfigureAwait(false) is not { } schema)
             {
                 continue;
             }
@@ -80,7 +80,7 @@ internal static class VersionsBetween
         var highest = latestVersion;
         while (canReadDeletedVersions && highest - latestVersion < MaxExamined)
         {
-            var next = await GetAsync(registry, subject, highest + 1).ConfigureAwait(false);
+            var next = await FindVersionAsync(registry, subject, highest + 1).ConfigureAwait(false);
             if (next is null)
             {
                 break;
@@ -92,18 +92,18 @@ internal static class VersionsBetween
         return highest;
     }
 
-    private static async Task<RegisteredSchema?> GetAsync(ISchemaRegistry registry, string subject, int? version)
+    private static async Task<RegisteredSchema?> FindVersionAsync(ISchemaRegistry registry, string subject, int? version)
     {
         try
         {
             if (version is { } number && registry is SchemaRegistryClient client)
             {
-                return await client.GetEvenDeletedAsync(subject, number).ConfigureAwait(false);
+                return await client.GetVersionIncludingDeletedAsync(subject, number).ConfigureAwait(false);
             }
 
             return await registry.GetVersionAsync(subject, version).ConfigureAwait(false);
         }
-        catch (RegistryException e) when (e.ErrorCode is (>= NotFound and < NextKindOfError) or NotUnderstood)
+        catch (RegistryException e) when (e.ErrorCode is (>= FirstNotFoundCode and < FirstConflictCode) or InvalidSchemaCode)
         {
             return null;
         }

@@ -20,7 +20,7 @@ internal abstract class Comparison<T>(string root) where T : class
     private readonly HashSet<(T Reader, T Writer)> _reported = [];
     private readonly List<string> _problems = [];
     private readonly List<string> _path = [];
-    private int _silent;
+    private int _silentDepth;
     private long _steps;
 
     protected string Path => root + string.Join('/', _path);
@@ -29,7 +29,7 @@ internal abstract class Comparison<T>(string root) where T : class
     {
         try
         {
-            Reads(reader, writer);
+            CheckReadable(reader, writer);
             return _problems;
         }
         catch (InsufficientExecutionStackException)
@@ -42,13 +42,13 @@ internal abstract class Comparison<T>(string root) where T : class
         }
     }
 
-    /// <summary>Compares the parts of two types, and calls <see cref="Fail"/> for what is unreadable.</summary>
+    /// <summary>Compares the parts of two types, and calls <see cref="ReportProblem"/> for what is unreadable.</summary>
     protected abstract bool Compare(T reader, T writer);
 
     /// <summary>The cost of comparing this pair without its parts, such as the number of names that are compared one by one.</summary>
     protected abstract int StepsOf(T reader, T writer);
 
-    protected bool Reads(T reader, T writer)
+    protected bool CheckReadable(T reader, T writer)
     {
         _steps += 1L + StepsOf(reader, writer);
         if (_steps > MaxSteps)
@@ -60,7 +60,7 @@ internal abstract class Comparison<T>(string root) where T : class
         if (_results.TryGetValue(pair, out var isReadable))
         {
             // A pair that has only failed silently is compared again, so that its problems are reported.
-            var needsReport = !isReadable && _silent == 0 && !_reported.Contains(pair);
+            var needsReport = !isReadable && _silentDepth == 0 && !_reported.Contains(pair);
             if (!needsReport)
             {
                 return isReadable;
@@ -68,7 +68,7 @@ internal abstract class Comparison<T>(string root) where T : class
         }
 
         RuntimeHelpers.EnsureSufficientExecutionStack();
-        if (_silent == 0)
+        if (_silentDepth == 0)
         {
             _reported.Add(pair);
         }
@@ -92,15 +92,15 @@ internal abstract class Comparison<T>(string root) where T : class
     }
 
     /// <summary>Tries one of several alternatives. A failure is not reported as a problem.</summary>
-    protected bool Silently(Func<bool> compare)
+    protected bool CheckSilently(Func<bool> compare)
     {
-        _silent++;
+        _silentDepth++;
         var result = compare();
-        _silent--;
+        _silentDepth--;
         return result;
     }
 
-    protected bool Within(string step, Func<bool> compare)
+    protected bool CheckAtPath(string step, Func<bool> compare)
     {
         _path.Add(step);
         var result = compare();
@@ -109,7 +109,7 @@ internal abstract class Comparison<T>(string root) where T : class
     }
 
     /// <summary>Compares all items even after one failed, so that every problem is named at once.</summary>
-    protected static bool All<TItem>(IEnumerable<TItem> items, Func<TItem, int, bool> compare)
+    protected static bool CheckAll<TItem>(IEnumerable<TItem> items, Func<TItem, int, bool> compare)
     {
         var allPassed = true;
         foreach (var (index, item) in items.Index())
@@ -121,9 +121,9 @@ internal abstract class Comparison<T>(string root) where T : class
     }
 
     /// <returns>Always false, as the result of the failed comparison.</returns>
-    protected bool Fail(Func<string, string> describe)
+    protected bool ReportProblem(Func<string, string> describe)
     {
-        if (_silent == 0 && _problems.Count < MaxProblems)
+        if (_silentDepth == 0 && _problems.Count < MaxProblems)
         {
             _problems.Add(describe(Path));
         }

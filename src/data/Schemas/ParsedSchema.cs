@@ -118,9 +118,9 @@ public abstract class ParsedSchema
     {
         ParsedSchema schema = format switch
         {
-            SchemaFormat.Avro => AvroSchema.Parse(SchemaText.Clean(text), references ?? [], isRegistered),
-            SchemaFormat.Json => JsonSchema.Parse(SchemaText.Clean(text), references ?? [], isRegistered),
-            SchemaFormat.Protobuf => ProtobufSchema.Parse(SchemaText.Clean(text), references ?? [], isRegistered),
+            SchemaFormat.Avro => AvroSchema.Parse(SchemaText.CheckLengthAndTrimBom(text), references ?? [], isRegistered),
+            SchemaFormat.Json => JsonSchema.Parse(SchemaText.CheckLengthAndTrimBom(text), references ?? [], isRegistered),
+            SchemaFormat.Protobuf => ProtobufSchema.Parse(SchemaText.CheckLengthAndTrimBom(text), references ?? [], isRegistered),
             _ => throw new ArgumentOutOfRangeException(nameof(format), format, "There is no such format."),
         };
         schema._referenced = references ?? [];

@@ -9,7 +9,7 @@ internal static class References
     /// Returns every referenced schema once, each after the schemas that it refers to. If several have the same name, the first is used.
     /// </summary>
     /// <exception cref="InvalidSchemaException">The references are circular, or there are too many.</exception>
-    public static IReadOnlyList<ReferencedSchema> InOrder(IReadOnlyList<ReferencedSchema> references)
+    public static IReadOnlyList<ReferencedSchema> SortByDependency(IReadOnlyList<ReferencedSchema> references)
     {
         var ordered = new List<ReferencedSchema>();
         var seen = new HashSet<string>();

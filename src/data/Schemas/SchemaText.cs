@@ -26,7 +26,7 @@ public static class SchemaText
         return text;
     }
 
-    internal static string Clean(string text)
+    internal static string CheckLengthAndTrimBom(string text)
     {
         if (text.Length > MaxLength)
         {

@@ -10,14 +10,14 @@ namespace Milena.RestProxy.Records;
 /// </remarks>
 internal static class CompactJson
 {
-    private static readonly SearchValues<byte> White = SearchValues.Create(" \t\r\n\\"u8);
-    private static readonly SearchValues<byte> EndOfText = SearchValues.Create("\"\\"u8);
+    private static readonly SearchValues<byte> WhitespaceOrBackslash = SearchValues.Create(" \t\r\n\\"u8);
+    private static readonly SearchValues<byte> QuoteOrBackslash = SearchValues.Create("\"\\"u8);
 
     /// <param name="json">Valid JSON.</param>
     public static void Write(ReadOnlySpan<byte> json, IBufferWriter<byte> destination)
     {
         // Fast path: most clients already send compact JSON.
-        if (!json.ContainsAny(White))
+        if (!json.ContainsAny(WhitespaceOrBackslash))
         {
             destination.Write(json);
             return;
@@ -31,7 +31,7 @@ internal static class CompactJson
             var next = json[position];
             if (next == '"')
             {
-                WriteText(json, ref position, output, ref length);
+                WriteString(json, ref position, output, ref length);
                 continue;
             }
 
@@ -46,12 +46,12 @@ internal static class CompactJson
         destination.Advance(length);
     }
 
-    private static void WriteText(ReadOnlySpan<byte> json, ref int position, Span<byte> output, ref int length)
+    private static void WriteString(ReadOnlySpan<byte> json, ref int position, Span<byte> output, ref int length)
     {
         output[length++] = json[position++];
         while (true)
         {
-            var unescapedLength = json[position..].IndexOfAny(EndOfText);
+            var unescapedLength = json[position..].IndexOfAny(QuoteOrBackslash);
             json.Slice(position, unescapedLength).CopyTo(output[length..]);
             position += unescapedLength;
             length += unescapedLength;
@@ -72,13 +72,13 @@ internal static class CompactJson
             output[length++] = (byte)'/';
             position += 2;
         }
-        else if (json[position + 1] == 'u' && TryReadCharacter(json[position..], out var character, out var read))
+        else if (json[position + 1] == 'u' && TryReadUnicodeEscape(json[position..], out var character, out var read))
         {
             position += read;
             var needsEscape = character.Value is < ' ' or '"' or '\\';
             if (needsEscape)
             {
-                length += WriteShort(character.Value, output[length..]);
+                length += WriteShortestEscape(character.Value, output[length..]);
             }
             else
             {
@@ -94,7 +94,7 @@ internal static class CompactJson
         }
     }
 
-    private static int WriteShort(int character, Span<byte> output)
+    private static int WriteShortestEscape(int character, Span<byte> output)
     {
         var letter = character switch
         {
@@ -119,10 +119,10 @@ internal static class CompactJson
         return 6;
     }
 
-    private static bool TryReadCharacter(ReadOnlySpan<byte> json, out Rune character, out int read)
+    private static bool TryReadUnicodeEscape(ReadOnlySpan<byte> json, out Rune character, out int read)
     {
         const int escapeLength = 6;
-        var first = Unit(json);
+        var first = ParseCodeUnit(json);
         if (Rune.TryCreate(first, out character))
         {
             read = escapeLength;
@@ -132,9 +132,9 @@ internal static class CompactJson
         // A surrogate is a character only together with a second escape.
         read = 2 * escapeLength;
         var hasSecondEscape = json.Length > read && json[escapeLength] == '\\' && json[escapeLength + 1] == 'u';
-        return hasSecondEscape && Rune.TryCreate(first, Unit(json[escapeLength..]), out character);
+        return hasSecondEscape && Rune.TryCreate(first, ParseCodeUnit(json[escapeLength..]), out character);
     }
 
-    private static char Unit(ReadOnlySpan<byte> escape) =>
+    private static char ParseCodeUnit(ReadOnlySpan<byte> escape) =>
         Utf8Parser.TryParse(escape.Slice(2, 4), out ushort unit, out _, 'x') ? (char)unit : '\uFFFD';
 }

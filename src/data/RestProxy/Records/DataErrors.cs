@@ -8,7 +8,7 @@ internal static class DataErrors
 {
     private const int Forbidden = 40301;
 
-    private const int LastStatus = 999;
+    private const int MaxHttpStatus = 999;
 
     public static RejectedException SchemaMissing(KeyOrValue part) => part switch
     {
@@ -17,37 +17,37 @@ internal static class DataErrors
     };
 
     public static RejectedException InvalidSchema(KeyOrValue part, string reason, Exception? cause = null) =>
-        new(42205, $"Invalid schema: the one of the {Name(part)}: {reason}", cause);
+        new(42205, $"Invalid schema: the one of the {GetPartName(part)}: {reason}", cause);
 
     /// <summary>The JSON does not fit the format or the schema.</summary>
     public static RejectedException Malformed(KeyOrValue part, string reason, Exception? cause = null) =>
-        new(StatusCodes.Status400BadRequest, $"Bad Request: the record's {Name(part)}: {reason}", cause);
+        new(StatusCodes.Status400BadRequest, $"Bad Request: the record's {GetPartName(part)}: {reason}", cause);
 
     /// <summary>The bytes of a record do not fit its format or schema.</summary>
     public static RejectedException Unreadable(KeyOrValue part, string reason, Exception? cause = null) =>
-        new(40801, $"The record's {Name(part)} cannot be read: {reason}", cause);
+        new(40801, $"The record's {GetPartName(part)} cannot be read: {reason}", cause);
 
     /// <summary>The registry failed to look up or register a schema.</summary>
-    public static RejectedException OfRegistry(KeyOrValue part, RegistryException cause) => cause.ErrorCode switch
+    public static RejectedException FromRegistryError(KeyOrValue part, RegistryException cause) => cause.ErrorCode switch
     {
         // The registry did not respond. The request itself is not at fault.
-        0 => new(40801, $"Schema registration or lookup failed for the {Name(part)}: {cause.Message}", cause),
+        0 => new(40801, $"Schema registration or lookup failed for the {GetPartName(part)}: {cause.Message}", cause),
         StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden or Forbidden => new(Forbidden, cause.Message, cause),
         // The registry is busy or short of memory. A client would take status 422 for a bad record, and drop it.
         StatusCodes.Status429TooManyRequests or StatusCodes.Status503ServiceUnavailable => new(cause.ErrorCode, cause.Message, cause),
         42201 => InvalidSchema(part, cause.Message, cause),
-        _ => new(42207, $"Error serializing message. The schema registry refuses the schema of the {Name(part)}: {cause.Message}", cause),
+        _ => new(42207, $"Error serializing message. The schema registry refuses the schema of the {GetPartName(part)}: {cause.Message}", cause),
     };
 
     /// <summary>Whether the error is temporary: the registry failed, and the same data may be readable later.</summary>
     public static bool IsTransient(RejectedException error) => error.InnerException is RegistryException cause && IsTransient(cause);
 
     /// <summary>Whether the error is temporary, so that the same request may succeed later.</summary>
-    public static bool IsTransient(RegistryException error) => StatusOf(error)
+    public static bool IsTransient(RegistryException error) => GetHttpStatus(error)
         is 0 or StatusCodes.Status408RequestTimeout or StatusCodes.Status429TooManyRequests or >= StatusCodes.Status500InternalServerError;
 
     /// <summary>A code is an HTTP status, with or without two more digits.</summary>
-    private static int StatusOf(RegistryException error) => error.ErrorCode > LastStatus ? error.ErrorCode / 100 : error.ErrorCode;
+    private static int GetHttpStatus(RegistryException error) => error.ErrorCode > MaxHttpStatus ? error.ErrorCode / 100 : error.ErrorCode;
 
-    private static string Name(KeyOrValue part) => part == KeyOrValue.Key ? "key" : "value";
+    private static string GetPartName(KeyOrValue part) => part == KeyOrValue.Key ? "key" : "value";
 }

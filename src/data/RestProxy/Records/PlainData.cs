@@ -16,7 +16,7 @@ internal static class PlainData
     /// <exception cref="FormatException">The JSON is no string in base64.</exception>
     public static void WriteBinary(JsonElement json, IBufferWriter<byte> destination)
     {
-        var text = Utf8Of(json, "bytes, as a string in base64");
+        var text = GetUtf8String(json, "bytes, as a string in base64");
         var span = destination.GetSpan(Base64.GetMaxDecodedFromUtf8Length(text.Length + 3));
         var status = Base64.DecodeFromUtf8(text, span, out var read, out var written);
         if (status != OperationStatus.Done && text.Length - read is 2 or 3 && !text[read..].Contains((byte)'='))
@@ -37,7 +37,7 @@ internal static class PlainData
     }
 
     /// <exception cref="FormatException">The JSON is no string.</exception>
-    public static void WriteString(JsonElement json, IBufferWriter<byte> destination) => destination.Write(Utf8Of(json, "a string"));
+    public static void WriteString(JsonElement json, IBufferWriter<byte> destination) => destination.Write(GetUtf8String(json, "a string"));
 
     /// <summary>Invalid UTF-8 is shown with replacement characters, as in Kafka's own consumers.</summary>
     public static void ReadString(ReadOnlySpan<byte> data, Utf8JsonWriter json)
@@ -78,7 +78,7 @@ internal static class PlainData
         json.WriteRawValue(data, skipInputValidation: true);
     }
 
-    private static ReadOnlySpan<byte> Utf8Of(JsonElement json, string expected)
+    private static ReadOnlySpan<byte> GetUtf8String(JsonElement json, string expected)
     {
         if (json.ValueKind != JsonValueKind.String)
         {

@@ -13,7 +13,7 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
     private const long EntrySize = 1000;
 
     /// <summary>Indexed by <see cref="KeyOrValue"/>, then by <see cref="EmbeddedFormat"/>.</summary>
-    private static readonly DataWriter[][] Plain =
+    private static readonly DataWriter[][] SchemalessWriters =
     [
         CreateSchemalessWriters(KeyOrValue.Key),
         CreateSchemalessWriters(KeyOrValue.Value),
@@ -28,7 +28,7 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
     {
         if (choice.Format is { HasSchema: false } format)
         {
-            return new(Plain[(int)part][(int)format]);
+            return new(SchemalessWriters[(int)part][(int)format]);
         }
 
         if (_writers.TryGet((topic, part, choice), out var writer))
@@ -36,7 +36,7 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
             return ReuseWriterAsync(writer, topic, part, choice, cancellation);
         }
 
-        return MakeWriterAsync(topic, part, choice, cancellation);
+        return ResolveWriterAsync(topic, part, choice, cancellation);
     }
 
     /// <summary>Writes a key or value as one JSON value.</summary>
@@ -101,7 +101,7 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
 
         // Resolving the choice again registers the schema, or reports the registry's error.
         _writers.Forget((topic, part, choice));
-        return await MakeWriterAsync(topic, part, choice, cancellation);
+        return await ResolveWriterAsync(topic, part, choice, cancellation);
     }
 
     private async ValueTask<bool> IsRegisteredAsync(RegisteredSchema schema, CancellationToken cancellation)
@@ -118,16 +118,16 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
         }
     }
 
-    private async ValueTask<DataWriter> MakeWriterAsync(string topic, KeyOrValue part, SchemaChoice choice, CancellationToken cancellation)
+    private async ValueTask<DataWriter> ResolveWriterAsync(string topic, KeyOrValue part, SchemaChoice choice, CancellationToken cancellation)
     {
         RegisteredSchema schema;
         try
         {
-            schema = await FindSchemaAsync(topic, part, choice, cancellation);
+            schema = await GetOrRegisterSchemaAsync(topic, part, choice, cancellation);
         }
         catch (RegistryException e)
         {
-            throw DataErrors.OfRegistry(part, e);
+            throw DataErrors.FromRegistryError(part, e);
         }
 
         if (choice.Format is { } format && format.SchemaFormat != schema.Schema.Format)
@@ -152,19 +152,19 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
         return writer;
     }
 
-    private async ValueTask<RegisteredSchema> FindSchemaAsync(string topic, KeyOrValue part, SchemaChoice choice, CancellationToken cancellation)
+    private async ValueTask<RegisteredSchema> GetOrRegisterSchemaAsync(string topic, KeyOrValue part, SchemaChoice choice, CancellationToken cancellation)
     {
         var usesTopicName = choice.Strategy == SubjectNameStrategy.TopicName;
         if (choice.Id is { } id)
         {
-            var knownSubject = usesTopicName ? choice.SubjectFor(topic, part, null) : choice.Subject;
+            var knownSubject = usesTopicName ? choice.ResolveSubject(topic, part, null) : choice.Subject;
             var found = await registry.GetAsync(id, knownSubject, cancellation);
-            return found with { Subject = found.Subject ?? choice.SubjectFor(topic, part, found.Schema) };
+            return found with { Subject = found.Subject ?? choice.ResolveSubject(topic, part, found.Schema) };
         }
 
         if (choice.Text is not { } text)
         {
-            return await registry.GetVersionAsync(choice.SubjectFor(topic, part, null), choice.Version, cancellation);
+            return await registry.GetVersionAsync(choice.ResolveSubject(topic, part, null), choice.Version, cancellation);
         }
 
         if (choice.Format is not { } embeddedFormat)
@@ -174,12 +174,12 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
 
         var format = embeddedFormat.SchemaFormat;
         var needsSchemaName = choice.Subject is null && !usesTopicName;
-        var parsedSchema = needsSchemaName ? Parse(part, format, text) : null;
-        var subject = choice.SubjectFor(topic, part, parsedSchema);
+        var parsedSchema = needsSchemaName ? ParseSchema(part, format, text) : null;
+        var subject = choice.ResolveSubject(topic, part, parsedSchema);
         return await registry.RegisterAsync(subject, new SchemaDefinition(format, text), cancellation: cancellation);
     }
 
-    private static ParsedSchema Parse(KeyOrValue part, SchemaFormat format, string text)
+    private static ParsedSchema ParseSchema(KeyOrValue part, SchemaFormat format, string text)
     {
         try
         {
@@ -196,7 +196,7 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
         Utf8JsonWriter json, KeyOrValue part, byte[] data, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, CancellationToken cancellation)
     {
         var headerName = part == KeyOrValue.Key ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader;
-        var header = FrameIn(headers, headerName);
+        var header = FindLastHeader(headers, headerName);
         if (!SchemaFrame.TryRead(header ?? data, SchemaFormat.Avro, out var frame, out var length))
         {
             throw DataErrors.Unreadable(part, "It does not begin with the id of a schema, so it was written without a schema registry.");
@@ -233,7 +233,7 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
         return registry.GetAsync(frame.Id!.Value, cancellation: cancellation);
     }
 
-    private static byte[]? FrameIn(IReadOnlyList<KeyValuePair<string, byte[]?>> headers, string name)
+    private static byte[]? FindLastHeader(IReadOnlyList<KeyValuePair<string, byte[]?>> headers, string name)
     {
         // If the header occurs several times, the last one is used, as in Kafka's clients.
         for (var i = headers.Count - 1; i >= 0; i--)

@@ -29,7 +29,7 @@ internal readonly record struct SchemaChoice
     internal bool IsNewest => Id is null && Version is null && Text is null;
 
     /// <exception cref="RejectedException">The strategy needs the name of a schema that is not known yet, or has none.</exception>
-    internal string SubjectFor(string topic, KeyOrValue part, ParsedSchema? schema)
+    internal string ResolveSubject(string topic, KeyOrValue part, ParsedSchema? schema)
     {
         if (Subject is not null)
         {

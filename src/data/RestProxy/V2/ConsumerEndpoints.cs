@@ -7,32 +7,32 @@ namespace Milena.RestProxy.V2;
 /// <summary>The endpoints that create, subscribe, poll and delete consumer instances.</summary>
 internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances instances)
 {
-    private const string Instance = "/consumers/{group}/instances/{instance}";
+    private const string InstancePath = "/consumers/{group}/instances/{instance}";
 
     /// <summary>The limit for matching one topic name. Only a malicious pattern takes longer.</summary>
     private static readonly TimeSpan MatchTimeout = TimeSpan.FromMilliseconds(100);
 
     public void Map(V2Routes routes)
     {
-        routes.Post("/consumers/{group}", CreateAsync);
-        routes.Delete(Instance, DeleteInstanceAsync);
-        routes.Post($"{Instance}/subscription", SubscribeAsync);
-        routes.Get($"{Instance}/subscription", GetSubscriptionAsync);
-        routes.Delete($"{Instance}/subscription", context => UseAndRespondAsync(context, reader => reader.UnsubscribeAsync()));
-        routes.Post($"{Instance}/assignments", AssignPartitionsAsync);
-        routes.Get($"{Instance}/assignments", GetAssignmentAsync);
-        routes.Get($"{Instance}/records", ReadAsync);
-        routes.Post($"{Instance}/offsets", CommitAsync);
-        routes.Get($"{Instance}/offsets", CommittedAsync);
-        routes.Post($"{Instance}/positions", SeekAsync);
-        routes.Post($"{Instance}/positions/beginning", context => SeekAsync(context, (consumer, partition) => consumer.SeekToBeginning(partition)));
-        routes.Post($"{Instance}/positions/end", context => SeekAsync(context, (consumer, partition) => consumer.SeekToEnd(partition)));
+        routes.Post("/consumers/{group}", CreateInstanceAsync);
+        routes.Delete(InstancePath, DeleteInstanceAsync);
+        routes.Post($"{InstancePath}/subscription", SubscribeAsync);
+        routes.Get($"{InstancePath}/subscription", GetSubscriptionAsync);
+        routes.Delete($"{InstancePath}/subscription", context => UseReaderAndRespondAsync(context, reader => reader.UnsubscribeAsync()));
+        routes.Post($"{InstancePath}/assignments", AssignPartitionsAsync);
+        routes.Get($"{InstancePath}/assignments", GetAssignmentAsync);
+        routes.Get($"{InstancePath}/records", ReadRecordsAsync);
+        routes.Post($"{InstancePath}/offsets", CommitOffsetsAsync);
+        routes.Get($"{InstancePath}/offsets", GetCommittedOffsetsAsync);
+        routes.Post($"{InstancePath}/positions", SeekToPositionsAsync);
+        routes.Post($"{InstancePath}/positions/beginning", context => SeekPartitionsAsync(context, (consumer, partition) => consumer.SeekToBeginning(partition)));
+        routes.Post($"{InstancePath}/positions/end", context => SeekPartitionsAsync(context, (consumer, partition) => consumer.SeekToEnd(partition)));
     }
 
-    private async Task CreateAsync(HttpContext context)
+    private async Task CreateInstanceAsync(HttpContext context)
     {
         using var body = await context.ReadDocumentAsync();
-        var group = Group(context);
+        var group = GetGroupId(context);
         var settings = body is null ? new InstanceSettings() : InstanceSettings.Read(body.RootElement);
         var name = await instances.CreateAsync(context, group, settings);
         // An instance lives in this process, so its requests must come back here.
@@ -44,8 +44,8 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
 
     private async Task DeleteInstanceAsync(HttpContext context)
     {
-        await instances.DeleteAsync(context.Caller()?.Principal, Group(context), Name(context));
-        await context.WriteNothing();
+        await instances.DeleteAsync(context.Caller()?.Principal, GetGroupId(context), GetInstanceName(context));
+        await context.WriteNoContentAsync();
     }
 
     private async Task SubscribeAsync(HttpContext context)
@@ -53,72 +53,72 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
         var body = await context.ReadJsonAsync(V2Json.Relaxed.SubscriptionBody);
         if (body.Topics is { Count: 0 })
         {
-            await UseAndRespondAsync(context, reader => reader.UnsubscribeAsync());
+            await UseReaderAndRespondAsync(context, reader => reader.UnsubscribeAsync());
         }
         else if (body.Topics is { } topics)
         {
-            await UseAndRespondAsync(context, reader => Done(() => reader.Subscribe(topics)));
+            await UseReaderAndRespondAsync(context, reader => RunSynchronously(() => reader.Subscribe(topics)));
         }
         else
         {
             var patternText = body.TopicPattern
                 ?? throw V2Errors.Malformed("Name the topics, or give a topic_pattern.");
-            var pattern = PatternOf(patternText);
-            await UseAndRespondAsync(context, reader => Done(() => reader.Subscribe(pattern)));
+            var pattern = ParseTopicPattern(patternText);
+            await UseReaderAndRespondAsync(context, reader => RunSynchronously(() => reader.Subscribe(pattern)));
         }
     }
 
     private async Task GetSubscriptionAsync(HttpContext context)
     {
         IReadOnlyList<string> topics = [];
-        await UseAsync(context, async reader =>
+        await UseReaderAsync(context, async reader =>
         {
-            var client = await upstream.ClientAsync(context);
-            topics = await reader.TopicsAsync(client.Admin, context.RequestAborted);
+            var client = await upstream.GetClientAsync(context);
+            topics = await reader.ListSubscribedTopicsAsync(client.Admin, context.RequestAborted);
         });
         await context.WriteJsonAsync(new TopicsResponse(topics), V2Json.Relaxed.TopicsResponse);
     }
 
     private async Task AssignPartitionsAsync(HttpContext context)
     {
-        var partitions = PartitionsOf(await context.ReadJsonAsync(V2Json.Relaxed.PartitionsBody));
-        await UseAndRespondAsync(context, reader => Done(() => reader.Assign(partitions)));
+        var partitions = GetDistinctPartitions(await context.ReadJsonAsync(V2Json.Relaxed.PartitionsBody));
+        await UseReaderAndRespondAsync(context, reader => RunSynchronously(() => reader.Assign(partitions)));
     }
 
     private async Task GetAssignmentAsync(HttpContext context)
     {
         IReadOnlyCollection<TopicPartition> partitions = [];
-        await UseAsync(context, reader => Done(() => partitions = reader.Assignment));
-        var entries = Sorted(partitions).Select(partition => new PartitionBody(partition.Topic, partition.Partition));
+        await UseReaderAsync(context, reader => RunSynchronously(() => partitions = reader.Assignment));
+        var entries = SortPartitions(partitions).Select(partition => new PartitionBody(partition.Topic, partition.Partition));
         await context.WriteJsonAsync(new PartitionsBody([.. entries]), V2Json.Relaxed.PartitionsBody);
     }
 
-    private async Task ReadAsync(HttpContext context)
+    private async Task ReadRecordsAsync(HttpContext context)
     {
-        var instance = Find(context);
+        var instance = GetInstance(context);
         if (!context.TryRespondIn(V2MediaTypes.ForRecords(instance.Format)))
         {
             throw V2Errors.FormatMismatch(context.Request.Headers.Accept, instance.Format);
         }
 
         var maxBytes = upstream.Options.MaxReadBytes;
-        if (context.Number("max_bytes") is { } requestedBytes and > 0)
+        if (context.GetQueryNumber("max_bytes") is { } requestedBytes and > 0)
         {
             maxBytes = Math.Min(requestedBytes, maxBytes);
         }
 
         TimeSpan? timeout = null;
-        if (context.Number("timeout") is { } milliseconds and > 0)
+        if (context.GetQueryNumber("timeout") is { } milliseconds and > 0)
         {
             timeout = TimeSpan.FromMilliseconds(Math.Min(milliseconds, int.MaxValue));
         }
 
         RequestMemory.Of(context).Reserve(RecordsResponse.BufferBytes);
-        var response = new RecordsResponse(context, await upstream.CodecsAsync(context), instance.Format, maxBytes);
+        var response = new RecordsResponse(context, await upstream.GetCodecsAsync(context), instance.Format, maxBytes);
         await instance.ReadAsync(response, timeout, context.RequestAborted);
     }
 
-    private async Task CommitAsync(HttpContext context)
+    private async Task CommitOffsetsAsync(HttpContext context)
     {
         using var body = await context.ReadDocumentAsync();
         // The client names the last records that it has processed, and a group commits the next ones to read.
@@ -126,18 +126,18 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
             .GroupBy(offset => new TopicPartition(offset.Topic, offset.Partition),
                 offset => new CommittedOffset(offset.Offset + 1, offset.Metadata ?? ""))
             .ToDictionary(group => group.Key, group => group.Last());
-        await UseAsync(context, reader => reader.CommitAsync(offsets, context.RequestAborted));
+        await UseReaderAsync(context, reader => reader.CommitAsync(offsets, context.RequestAborted));
         await context.WriteAsync("[]"u8.ToArray());
     }
 
-    private async Task CommittedAsync(HttpContext context)
+    private async Task GetCommittedOffsetsAsync(HttpContext context)
     {
         using var body = await context.ReadDocumentAsync();
-        var partitions = body is null ? null : PartitionsOf(body.RootElement.ReadAs(V2Json.Relaxed.PartitionsBody));
+        var partitions = body is null ? null : GetDistinctPartitions(body.RootElement.ReadAs(V2Json.Relaxed.PartitionsBody));
         IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets = null!;
         // Without a body, report all assigned partitions: many HTTP clients cannot send a body with GET.
-        await UseAsync(context, async reader => offsets = await reader.CommittedAsync(partitions ?? reader.Assignment, context.RequestAborted));
-        var entries = Sorted(offsets.Keys).Select(partition =>
+        await UseReaderAsync(context, async reader => offsets = await reader.CommittedAsync(partitions ?? reader.Assignment, context.RequestAborted));
+        var entries = SortPartitions(offsets.Keys).Select(partition =>
         {
             var committed = offsets[partition];
             return new OffsetBody(partition.Topic, partition.Partition, committed.Offset, committed.Metadata);
@@ -145,10 +145,10 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
         await context.WriteJsonAsync(new OffsetsBody([.. entries]), V2Json.Relaxed.OffsetsBody);
     }
 
-    private async Task SeekAsync(HttpContext context)
+    private async Task SeekToPositionsAsync(HttpContext context)
     {
         var body = await context.ReadJsonAsync(V2Json.Relaxed.PositionsBody);
-        await UseAndRespondAsync(context, async reader =>
+        await UseReaderAndRespondAsync(context, async reader =>
         {
             foreach (var offset in body.Offsets ?? [])
             {
@@ -168,10 +168,10 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
         });
     }
 
-    private async Task SeekAsync(HttpContext context, Action<Consumer<byte[], byte[]>, TopicPartition> seek)
+    private async Task SeekPartitionsAsync(HttpContext context, Action<Consumer<byte[], byte[]>, TopicPartition> seek)
     {
-        var partitions = PartitionsOf(await context.ReadJsonAsync(V2Json.Relaxed.PartitionsBody));
-        await UseAndRespondAsync(context, async reader =>
+        var partitions = GetDistinctPartitions(await context.ReadJsonAsync(V2Json.Relaxed.PartitionsBody));
+        await UseReaderAndRespondAsync(context, async reader =>
         {
             await reader.WaitForGroupAsync(context.RequestAborted);
             var partitionsToSeek = partitions.Count == 0 ? reader.Assignment : partitions;
@@ -182,34 +182,34 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
         });
     }
 
-    private ConsumerInstance Find(HttpContext context) => instances.Find(context.Caller()?.Principal, Group(context), Name(context));
+    private ConsumerInstance GetInstance(HttpContext context) => instances.Find(context.Caller()?.Principal, GetGroupId(context), GetInstanceName(context));
 
-    private Task UseAsync(HttpContext context, Func<InstanceReader, Task> work) => Find(context).UseAsync(work, context.RequestAborted);
+    private Task UseReaderAsync(HttpContext context, Func<InstanceReader, Task> work) => GetInstance(context).UseAsync(work, context.RequestAborted);
 
-    private async Task UseAndRespondAsync(HttpContext context, Func<InstanceReader, Task> work)
+    private async Task UseReaderAndRespondAsync(HttpContext context, Func<InstanceReader, Task> work)
     {
-        await UseAsync(context, work);
-        await context.WriteNothing();
+        await UseReaderAsync(context, work);
+        await context.WriteNoContentAsync();
     }
 
-    private static string Group(HttpContext context) => context.PathValue("group")!;
+    private static string GetGroupId(HttpContext context) => context.PathValue("group")!;
 
-    private static string Name(HttpContext context) => context.PathValue("instance")!;
+    private static string GetInstanceName(HttpContext context) => context.PathValue("instance")!;
 
-    private static List<TopicPartition> PartitionsOf(PartitionsBody body) =>
+    private static List<TopicPartition> GetDistinctPartitions(PartitionsBody body) =>
         [.. body.Partitions.Select(partition => new TopicPartition(partition.Topic, partition.Partition)).Distinct()];
 
-    private static IEnumerable<TopicPartition> Sorted(IEnumerable<TopicPartition> partitions) =>
+    private static IEnumerable<TopicPartition> SortPartitions(IEnumerable<TopicPartition> partitions) =>
         partitions.OrderBy(partition => partition.Topic, StringComparer.Ordinal).ThenBy(partition => partition.Partition);
 
-    private static Task Done(Action work)
+    private static Task RunSynchronously(Action work)
     {
         work();
         return Task.CompletedTask;
     }
 
     /// <summary>The pattern must match the whole name, as in Kafka's consumers.</summary>
-    private static Regex PatternOf(string pattern)
+    private static Regex ParseTopicPattern(string pattern)
     {
         try
         {

@@ -13,7 +13,7 @@ internal sealed class ConsumerInstance
     private readonly SemaphoreSlim _mutex = new(1);
     private readonly CancellationTokenSource _ending = new();
     private readonly ITimer _expiry;
-    private readonly IDisposable? _share;
+    private readonly IDisposable? _clientLease;
     private CancellationTokenSource _stopIdling = new();
     private Task _idling = Task.CompletedTask;
     private long _usedAt;
@@ -33,7 +33,7 @@ internal sealed class ConsumerInstance
         _group = group;
         _settings = settings;
         _options = options;
-        _share = share;
+        _clientLease = share;
         _reader = new InstanceReader(client, group, settings, options.Time, logger);
         _usedAt = options.Time.GetTimestamp();
         _expiry = options.Time.CreateTimer(_ => expired(this), null, options.InstanceTimeout, Timeout.InfiniteTimeSpan);
@@ -94,7 +94,7 @@ internal sealed class ConsumerInstance
                 wait = requested;
             }
 
-            await FillAsync(reader, response, wait, cancellation);
+            await FillResponseAsync(reader, response, wait, cancellation);
         },
         cancellation);
 
@@ -107,7 +107,7 @@ internal sealed class ConsumerInstance
         await _mutex.WaitAsync();
         try
         {
-            await EndAsync(isDone);
+            await CloseReaderAsync(isDone);
         }
         finally
         {
@@ -126,7 +126,7 @@ internal sealed class ConsumerInstance
                 return false;
             }
 
-            await EndAsync(isDone: false);
+            await CloseReaderAsync(isDone: false);
             return true;
         }
         finally
@@ -135,7 +135,7 @@ internal sealed class ConsumerInstance
         }
     }
 
-    private async Task EndAsync(bool isDone)
+    private async Task CloseReaderAsync(bool isDone)
     {
         if (_isClosed)
         {
@@ -147,7 +147,7 @@ internal sealed class ConsumerInstance
         await StopIdlingAsync();
         if (isDone)
         {
-            _reader.Progress.Processed();
+            _reader.Progress.MarkProcessed();
         }
 
         try
@@ -156,7 +156,7 @@ internal sealed class ConsumerInstance
         }
         finally
         {
-            _share?.Dispose();
+            _clientLease?.Dispose();
         }
     }
 
@@ -166,7 +166,7 @@ internal sealed class ConsumerInstance
         await _idling;
     }
 
-    private async Task FillAsync(InstanceReader reader, RecordsResponse response, TimeSpan timeout, CancellationToken cancellation)
+    private async Task FillResponseAsync(InstanceReader reader, RecordsResponse response, TimeSpan timeout, CancellationToken cancellation)
     {
         var start = _options.Time.GetTimestamp();
         var addedRecords = new List<ConsumedRecord<byte[], byte[]>>();
@@ -177,7 +177,7 @@ internal sealed class ConsumerInstance
                 if (!reader.TryTake(out var record))
                 {
                     var remaining = timeout - _options.Time.GetElapsedTime(start);
-                    var wait = response.WaitFor(remaining, _settings.MinBytes);
+                    var wait = response.GetFetchWait(remaining, _settings.MinBytes);
                     var hasFetched = await reader.FetchAsync(wait, _ending.Token, cancellation);
                     if (hasFetched)
                     {
@@ -187,7 +187,7 @@ internal sealed class ConsumerInstance
                     break;
                 }
 
-                if (!await TryAddAsync(reader, response, record, cancellation))
+                if (!await TryAddRecordAsync(reader, response, record, cancellation))
                 {
                     break;
                 }
@@ -210,7 +210,7 @@ internal sealed class ConsumerInstance
     }
 
     /// <returns>False if the response is full, or the record is unreadable. In that case the next request reports the error.</returns>
-    private static async ValueTask<bool> TryAddAsync(
+    private static async ValueTask<bool> TryAddRecordAsync(
         InstanceReader reader, RecordsResponse response, ConsumedRecord<byte[], byte[]> record, CancellationToken cancellation)
     {
         try
@@ -227,7 +227,7 @@ internal sealed class ConsumerInstance
         }
         catch (RejectedException e) when (!DataErrors.IsTransient(e))
         {
-            reader.Progress.Given([record]);
+            reader.Progress.MarkDelivered([record]);
             throw new RejectedException(
                 e.ErrorCode, $"{record.TopicPartition}, offset {record.Offset}: {e.Message} The next request goes on behind it.", e);
         }

@@ -15,14 +15,14 @@ internal sealed partial class ConsumerInstances(Upstream upstream, ILogger logge
     /// <exception cref="RejectedException">The group already has an instance of that name on this proxy, or there are too many instances.</exception>
     public async Task<string> CreateAsync(HttpContext context, string group, InstanceSettings settings)
     {
-        var (client, share) = await upstream.HoldAsync(context);
+        var (client, share) = await upstream.RentClientAsync(context);
         try
         {
             var name = settings.Name ?? $"rest-consumer-{Guid.NewGuid()}";
-            Add(
+            AddInstance(
                 (context.Caller()?.Principal, group, name),
                 key => new ConsumerInstance(
-                    client, group, settings with { Name = name }, upstream.Options, logger, instance => _ = ExpireAsync(key, instance), share));
+                    client, group, settings with { Name = name }, upstream.Options, logger, instance => _ = ExpireInstanceAsync(key, instance), share));
             return name;
         }
         catch
@@ -70,7 +70,7 @@ internal sealed partial class ConsumerInstances(Upstream upstream, ILogger logge
         await Task.WhenAll(all.Select(instance => instance.CloseAsync(isDone: false)));
     }
 
-    private void Add((Principal? User, string Group, string Name) key, Func<(Principal? User, string Group, string Name), ConsumerInstance> create)
+    private void AddInstance((Principal? User, string Group, string Name) key, Func<(Principal? User, string Group, string Name), ConsumerInstance> create)
     {
         lock (_lock)
         {
@@ -93,7 +93,7 @@ internal sealed partial class ConsumerInstances(Upstream upstream, ILogger logge
         }
     }
 
-    private async Task ExpireAsync((Principal? User, string Group, string Name) key, ConsumerInstance instance)
+    private async Task ExpireInstanceAsync((Principal? User, string Group, string Name) key, ConsumerInstance instance)
     {
         try
         {

@@ -13,13 +13,13 @@ namespace Milena.RestProxy.V2;
 /// </remarks>
 internal sealed partial class InstanceReader : IAsyncDisposable
 {
-    private const int MaxBytesAtHand = 2 << 20;
+    private const int MaxBufferedBytes = 2 << 20;
 
     /// <summary>
     /// How long after a read the instance starts to follow rebalances without its client, and how often offsets are committed
     /// (<c>auto.commit.interval.ms</c>).
     /// </summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaintenanceInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>How long the first request waits for the group. Without that, clients would take its empty response for an empty topic.</summary>
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(10);
@@ -28,11 +28,11 @@ internal sealed partial class InstanceReader : IAsyncDisposable
 
     private readonly Consumer<byte[], byte[]> _consumer;
     private readonly string _group;
-    private readonly bool _isCommitting;
+    private readonly bool _isAutoCommitEnabled;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private CancellationTokenSource _joined = new();
-    private Exception? _problem;
+    private Exception? _idleFailure;
     private long _committedAt;
     private long _readAt;
     private bool _isSubscribed;
@@ -42,7 +42,7 @@ internal sealed partial class InstanceReader : IAsyncDisposable
     public InstanceReader(MilenaClient client, string group, InstanceSettings settings, TimeProvider time, ILogger logger)
     {
         _group = group;
-        _isCommitting = settings.IsCommitting;
+        _isAutoCommitEnabled = settings.IsCommitting;
         _time = time;
         _logger = logger;
         _consumer = client.CreateConsumer<byte[], byte[]>(group, new ConsumerOptions
@@ -50,8 +50,8 @@ internal sealed partial class InstanceReader : IAsyncDisposable
             OffsetReset = settings.OffsetReset,
             // Commit manually, because only this class knows which records its client has received.
             AutoCommitInterval = TimeSpan.Zero,
-            MaxBytes = MaxBytesAtHand,
-            MaxWaitingBytes = MaxBytesAtHand,
+            MaxBytes = MaxBufferedBytes,
+            MaxWaitingBytes = MaxBufferedBytes,
         });
         _readAt = time.GetTimestamp();
         _committedAt = _readAt;
@@ -67,13 +67,13 @@ internal sealed partial class InstanceReader : IAsyncDisposable
     /// <summary>Begins a read. A new read means that the client has processed the records of the previous one.</summary>
     public async Task BeginReadAsync(CancellationToken cancellation)
     {
-        Progress.Processed();
-        if (_time.GetElapsedTime(_committedAt) >= Timeout)
+        Progress.MarkProcessed();
+        if (_time.GetElapsedTime(_committedAt) >= MaintenanceInterval)
         {
             await CommitProcessedAsync(cancellation);
         }
 
-        var failure = Interlocked.Exchange(ref _problem, null);
+        var failure = Interlocked.Exchange(ref _idleFailure, null);
         if (failure is not null)
         {
             ExceptionDispatchInfo.Throw(failure);
@@ -85,7 +85,7 @@ internal sealed partial class InstanceReader : IAsyncDisposable
     /// <summary>Notes that the client receives these records.</summary>
     public void EndRead(IReadOnlyCollection<ConsumedRecord<byte[], byte[]>> records)
     {
-        Progress.Given(records);
+        Progress.MarkDelivered(records);
         _readAt = _time.GetTimestamp();
     }
 
@@ -121,7 +121,7 @@ internal sealed partial class InstanceReader : IAsyncDisposable
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, enough, cancellation);
         try
         {
-            Progress.Fetched(await _consumer.NextBatchAsync(limit.Token));
+            Progress.BufferRecords(await _consumer.NextBatchAsync(limit.Token));
             return true;
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
@@ -133,7 +133,7 @@ internal sealed partial class InstanceReader : IAsyncDisposable
     /// <summary>Reads these topics as a member of the group.</summary>
     public void Subscribe(IReadOnlyList<string> topics)
     {
-        ThrowIfOther(_pattern is not null);
+        ThrowIfMixedSubscription(_pattern is not null);
         _consumer.Subscribe(topics, Callbacks);
         _isSubscribed = true;
         _topics = topics;
@@ -143,7 +143,7 @@ internal sealed partial class InstanceReader : IAsyncDisposable
     /// <summary>Reads all topics whose names match.</summary>
     public void Subscribe(Regex pattern)
     {
-        ThrowIfOther(_isSubscribed && _pattern is null);
+        ThrowIfMixedSubscription(_isSubscribed && _pattern is null);
         _consumer.Subscribe(pattern, Callbacks);
         _isSubscribed = true;
         _pattern = pattern;
@@ -151,7 +151,7 @@ internal sealed partial class InstanceReader : IAsyncDisposable
     }
 
     /// <summary>The topics that the instance is subscribed to.</summary>
-    public async Task<IReadOnlyList<string>> TopicsAsync(AdminClient admin, CancellationToken cancellation)
+    public async Task<IReadOnlyList<string>> ListSubscribedTopicsAsync(AdminClient admin, CancellationToken cancellation)
     {
         if (_pattern is null)
         {
@@ -175,14 +175,14 @@ internal sealed partial class InstanceReader : IAsyncDisposable
     {
         var unassigned = _consumer.Assignment.Except(partitions).ToList();
         _consumer.Assign(partitions);
-        unassigned.ForEach(Progress.Moved);
+        unassigned.ForEach(Progress.ResetPartition);
     }
 
     public async Task SeekAsync(TopicPartition partition, Action<Consumer<byte[], byte[]>, TopicPartition> seek, CancellationToken cancellation)
     {
         await WaitForGroupAsync(cancellation);
         seek(_consumer, partition);
-        Progress.Moved(partition);
+        Progress.ResetPartition(partition);
     }
 
     /// <param name="offsets">The offset of the next record to read, for each partition; null to commit all that the client has received.</param>
@@ -190,12 +190,12 @@ internal sealed partial class InstanceReader : IAsyncDisposable
     {
         if (offsets is null)
         {
-            Progress.Processed();
-            offsets = Progress.ToCommit(_consumer.Assignment);
+            Progress.MarkProcessed();
+            offsets = Progress.GetOffsetsToCommit(_consumer.Assignment);
         }
 
         await _consumer.CommitAsync(offsets, cancellation);
-        Progress.Committed(offsets);
+        Progress.MarkCommitted(offsets);
     }
 
     public Task<IReadOnlyDictionary<TopicPartition, CommittedOffset>> CommittedAsync(
@@ -204,13 +204,13 @@ internal sealed partial class InstanceReader : IAsyncDisposable
 
     /// <summary>Takes part in the group between requests.</summary>
     /// <remarks>A failure is reported by the next request for records.</remarks>
-    public Task IdleAsync(CancellationToken stop) => SupervisedLoop.Ends(error => _problem = error).RunAsync(() => FollowGroupAsync(stop), stop);
+    public Task IdleAsync(CancellationToken stop) => SupervisedLoop.Ends(error => _idleFailure = error).RunAsync(() => FollowGroupAsync(stop), stop);
 
     private async Task FollowGroupAsync(CancellationToken stop)
     {
         if (!IsJoining)
         {
-            var remaining = Timeout - _time.GetElapsedTime(_readAt);
+            var remaining = MaintenanceInterval - _time.GetElapsedTime(_readAt);
             var delay = remaining > TimeSpan.Zero ? remaining : TimeSpan.Zero;
             await Task.Delay(delay, _time, stop);
             await CommitProcessedAsync(stop);
@@ -220,7 +220,7 @@ internal sealed partial class InstanceReader : IAsyncDisposable
         {
             // Pause if records are already buffered. A paused consumer still takes part in rebalances.
             SetPaused(Progress.HasReady);
-            Progress.Fetched(await _consumer.NextBatchAsync(stop));
+            Progress.BufferRecords(await _consumer.NextBatchAsync(stop));
         }
     }
 
@@ -234,9 +234,9 @@ internal sealed partial class InstanceReader : IAsyncDisposable
         await _consumer.DisposeAsync();
     }
 
-    private RebalanceCallbacks Callbacks => new() { Assigned = AssignedAsync, Revoked = RevokedAsync, Lost = LostAsync };
+    private RebalanceCallbacks Callbacks => new() { Assigned = OnPartitionsAssignedAsync, Revoked = OnPartitionsRevokedAsync, Lost = OnPartitionsLostAsync };
 
-    private static void ThrowIfOther(bool isMixed)
+    private static void ThrowIfMixedSubscription(bool isMixed)
     {
         if (isMixed)
         {
@@ -245,12 +245,12 @@ internal sealed partial class InstanceReader : IAsyncDisposable
         }
     }
 
-    private async Task AssignedAsync(IReadOnlyCollection<TopicPartition> partitions)
+    private async Task OnPartitionsAssignedAsync(IReadOnlyCollection<TopicPartition> partitions)
     {
         var reassigned = new List<(TopicPartition Partition, long Offset)>();
         foreach (var partition in partitions)
         {
-            var resumeOffset = Progress.Assigned(partition);
+            var resumeOffset = Progress.TakeResumeOffset(partition);
             if (resumeOffset is not null)
             {
                 reassigned.Add((partition, resumeOffset.Value));
@@ -261,7 +261,7 @@ internal sealed partial class InstanceReader : IAsyncDisposable
         {
             var committed = await _consumer.CommittedAsync([.. reassigned.Select(entry => entry.Partition)]);
             // Drop this instance's older uncommitted offsets, so that a later commit cannot move the group back.
-            Progress.Committed(committed);
+            Progress.MarkCommitted(committed);
             foreach (var (partition, offset) in reassigned)
             {
                 // Continue at the later offset: another member may have read further in the meantime.
@@ -272,18 +272,18 @@ internal sealed partial class InstanceReader : IAsyncDisposable
         await _joined.CancelAsync();
     }
 
-    private async Task RevokedAsync(IReadOnlyCollection<TopicPartition> partitions)
+    private async Task OnPartitionsRevokedAsync(IReadOnlyCollection<TopicPartition> partitions)
     {
-        var offsets = Progress.Revoked(partitions.ToDictionary(partition => partition, _consumer.Position));
-        if (_isCommitting)
+        var offsets = Progress.RevokePartitions(partitions.ToDictionary(partition => partition, _consumer.Position));
+        if (_isAutoCommitEnabled)
         {
-            await CommitQuietlyAsync(offsets, CancellationToken.None);
+            await AutoCommitAsync(offsets, CancellationToken.None);
         }
     }
 
-    private Task LostAsync(IReadOnlyCollection<TopicPartition> partitions)
+    private Task OnPartitionsLostAsync(IReadOnlyCollection<TopicPartition> partitions)
     {
-        Progress.Revoked(partitions.ToDictionary(partition => partition, _consumer.Position));
+        Progress.RevokePartitions(partitions.ToDictionary(partition => partition, _consumer.Position));
         return Task.CompletedTask;
     }
 
@@ -312,16 +312,16 @@ internal sealed partial class InstanceReader : IAsyncDisposable
 
     private async Task CommitProcessedAsync(CancellationToken cancellation)
     {
-        if (_isCommitting)
+        if (_isAutoCommitEnabled)
         {
-            await CommitQuietlyAsync(Progress.ToCommit(_consumer.Assignment), cancellation);
+            await AutoCommitAsync(Progress.GetOffsetsToCommit(_consumer.Assignment), cancellation);
         }
 
         _committedAt = _time.GetTimestamp();
     }
 
     /// <summary>Commits automatically. No request asked for it, so a failure is only logged, and the group reads those records again.</summary>
-    private async Task CommitQuietlyAsync(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation)
+    private async Task AutoCommitAsync(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation)
     {
         using var timeout = new CancellationTokenSource(CommitTimeout, _time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);

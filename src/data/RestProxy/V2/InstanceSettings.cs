@@ -52,16 +52,16 @@ internal sealed record InstanceSettings
                     settings = settings with { Format = ParseFormat(text) };
                     break;
                 case "auto.offset.reset":
-                    settings = settings with { OffsetReset = ReadReset(text) };
+                    settings = settings with { OffsetReset = ParseOffsetReset(text) };
                     break;
                 case "auto.commit.enable":
                     settings = settings with { IsCommitting = ParseBoolean(field.Name, text) };
                     break;
                 case "fetch.min.bytes" or "responseMinBytes":
-                    settings = settings with { MinBytes = ReadMinBytes(field.Name, text) };
+                    settings = settings with { MinBytes = ParseMinBytes(field.Name, text) };
                     break;
                 case "consumer.request.timeout.ms" or "requestWaitMs":
-                    settings = settings with { ReadTimeout = TimeSpan.FromMilliseconds(ReadNumber(field.Name, text)) };
+                    settings = settings with { ReadTimeout = TimeSpan.FromMilliseconds(ParseInteger(field.Name, text)) };
                     break;
                 default:
                     throw V2Errors.UnknownField(field.Name);
@@ -100,7 +100,7 @@ internal sealed record InstanceSettings
         return value;
     }
 
-    private static OffsetReset ReadReset(string text)
+    private static OffsetReset ParseOffsetReset(string text)
     {
         try
         {
@@ -121,10 +121,10 @@ internal sealed record InstanceSettings
         }
     }
 
-    private static int? ReadMinBytes(string name, string text)
+    private static int? ParseMinBytes(string name, string text)
     {
         const int unset = -1;
-        var bytes = ReadNumber(name, text, lowest: unset);
+        var bytes = ParseInteger(name, text, lowest: unset);
         if (bytes > MaxMinBytes)
         {
             throw new RejectedException(40001, $"{name} may be up to {MaxMinBytes}, and is {text}.");
@@ -133,7 +133,7 @@ internal sealed record InstanceSettings
         return bytes == unset ? null : bytes;
     }
 
-    private static int ReadNumber(string name, string text, int lowest = 0)
+    private static int ParseInteger(string name, string text, int lowest = 0)
     {
         if (!int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) || number < lowest)
         {

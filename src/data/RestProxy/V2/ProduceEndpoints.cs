@@ -10,27 +10,27 @@ internal sealed class ProduceEndpoints(Upstream upstream)
 {
     private const int MaxKnownTopics = 10_000;
 
-    private readonly BoundedCache<string, bool> _known = new(MaxKnownTopics);
+    private readonly BoundedCache<string, bool> _knownTopics = new(MaxKnownTopics);
 
     public void Map(V2Routes routes)
     {
         routes.Post("/topics/{topic}", context => ProduceAsync(context, partition: null))
             .WithMetadata(new InlineHandler((context, body) => TryProduceSingleAsync(context, body, partition: null)));
-        routes.Post("/topics/{topic}/partitions/{partition}", context => ProduceAsync(context, context.Partition()))
-            .WithMetadata(new InlineHandler((context, body) => TryProduceSingleAsync(context, body, context.Partition())));
+        routes.Post("/topics/{topic}/partitions/{partition}", context => ProduceAsync(context, context.GetPartition()))
+            .WithMetadata(new InlineHandler((context, body) => TryProduceSingleAsync(context, body, context.GetPartition())));
     }
 
     /// <summary>Serves one record without a schema for a known topic.</summary>
     private async ValueTask<bool> TryProduceSingleAsync(HttpContext context, byte[] body, int? partition)
     {
-        var topic = context.Topic();
-        var format = context.SentFormat();
-        if (format.HasSchema || !_known.TryGet(topic, out _))
+        var topic = context.GetTopic();
+        var format = context.GetRequestFormat();
+        if (format.HasSchema || !_knownTopics.TryGet(topic, out _))
         {
             return false;
         }
 
-        var (producer, codecs) = upstream.WritersOf(context);
+        var (producer, codecs) = upstream.GetProducerAndCodecs(context);
         if (!TopicCreation.IsKnown(producer, topic))
         {
             return false;
@@ -43,32 +43,32 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         }
 
         await upstream.NextRound;
-        await SendAsync(context, producer, request, topic, partition);
+        await SendRecordsAndRespondAsync(context, producer, request, topic, partition);
         return true;
     }
 
     private async Task ProduceAsync(HttpContext context, int? partition)
     {
-        var topic = context.Topic();
-        var request = await ProduceRequest.ReadAsync(context, await upstream.CodecsAsync(context), topic, context.SentFormat());
-        var producer = await upstream.ProducerAsync(context);
-        if (!await ExistsAsync(producer, topic, context)
-            && !await TopicCreation.TryAsync(producer, topic, upstream.Options, context.RequestAborted))
+        var topic = context.GetTopic();
+        var request = await ProduceRequest.ReadAsync(context, await upstream.GetCodecsAsync(context), topic, context.GetRequestFormat());
+        var producer = await upstream.GetProducerAsync(context);
+        if (!await TopicExistsAsync(producer, topic, context)
+            && !await TopicCreation.TryWaitForTopicAsync(producer, topic, upstream.Options, context.RequestAborted))
         {
             throw V2Errors.TopicNotFound(topic);
         }
 
-        await SendAsync(context, producer, request, topic, partition);
+        await SendRecordsAndRespondAsync(context, producer, request, topic, partition);
     }
 
-    private static async Task SendAsync(HttpContext context, Producer producer, ProduceRequest request, string topic, int? partition)
+    private static async Task SendRecordsAndRespondAsync(HttpContext context, Producer producer, ProduceRequest request, string topic, int? partition)
     {
         // Send all records before awaiting the first result, so that they are batched and keep their order.
         var pendingSends = new List<ValueTask<RecordPosition>>(request.Count);
         for (var index = 0; index < request.Count; index++)
         {
             var record = request[index];
-            pendingSends.Add(Send(producer, topic, record with { Partition = record.Partition ?? partition }, context.RequestAborted));
+            pendingSends.Add(SendRecordAsync(producer, topic, record with { Partition = record.Partition ?? partition }, context.RequestAborted));
         }
 
         var responses = new List<SentResponse>(pendingSends.Count);
@@ -81,7 +81,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
             }
             catch (ClientException e)
             {
-                responses.Add(new SentResponse(null, null, V2Errors.CodeOf(e), e.Message));
+                responses.Add(new SentResponse(null, null, V2Errors.GetErrorCode(e), e.Message));
             }
         }
 
@@ -111,14 +111,14 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         return StatusCodes.Status200OK;
     }
 
-    private async ValueTask<bool> ExistsAsync(Producer producer, string topic, HttpContext context)
+    private async ValueTask<bool> TopicExistsAsync(Producer producer, string topic, HttpContext context)
     {
-        if (_known.TryGet(topic, out _) && TopicCreation.IsKnown(producer, topic))
+        if (_knownTopics.TryGet(topic, out _) && TopicCreation.IsKnown(producer, topic))
         {
             return true;
         }
 
-        var admin = (await upstream.ClientAsync(context)).Admin;
+        var admin = (await upstream.GetClientAsync(context)).Admin;
         var descriptions = await admin.DescribeTopicsAsync([topic], cancellation: context.RequestAborted);
         switch (descriptions.Errors.GetValueOrDefault(topic)?.Code)
         {
@@ -127,12 +127,12 @@ internal sealed class ProduceEndpoints(Upstream upstream)
             case ErrorCode.UnknownTopicOrPartition:
                 return false;
             default:
-                _known.Add(topic, true, cost: 1);
+                _knownTopics.Add(topic, true, cost: 1);
                 return true;
         }
     }
 
-    private static ValueTask<RecordPosition> Send(Producer producer, string topic, SentRecord record, CancellationToken cancellation)
+    private static ValueTask<RecordPosition> SendRecordAsync(Producer producer, string topic, SentRecord record, CancellationToken cancellation)
     {
         try
         {

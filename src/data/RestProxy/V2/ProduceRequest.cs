@@ -27,12 +27,12 @@ internal sealed class ProduceRequest
 
     public int Count => _records.Count;
 
-    public SentRecord this[int index] => new(_records[index].Partition, Part(_records[index].Key), Part(_records[index].Value));
+    public SentRecord this[int index] => new(_records[index].Partition, SliceBuffer(_records[index].Key), SliceBuffer(_records[index].Value));
 
     /// <exception cref="RejectedException">The body is no such JSON, or a key or value does not fit its format or schema.</exception>
     public static async Task<ProduceRequest> ReadAsync(HttpContext context, RecordCodecs codecs, string topic, EmbeddedFormat format)
     {
-        using var body = await ParseAsync(context);
+        using var body = await ParseBodyAsync(context);
         return await ReadAsync(ReadFields(body.RootElement), codecs, topic, format, context.RequestAborted);
     }
 
@@ -72,7 +72,7 @@ internal sealed class ProduceRequest
         {
             try
             {
-                request.Add(record, keyWriter, valueWriter);
+                request.AddRecord(record, keyWriter, valueWriter);
             }
             catch (RejectedException e)
             {
@@ -83,7 +83,7 @@ internal sealed class ProduceRequest
         return request;
     }
 
-    private static async Task<JsonDocument> ParseAsync(HttpContext context)
+    private static async Task<JsonDocument> ParseBodyAsync(HttpContext context)
     {
         try
         {
@@ -108,10 +108,10 @@ internal sealed class ProduceRequest
             fields = field.ReadName() switch
             {
                 "records" => fields with { Records = field.Value },
-                "key_schema" => fields with { KeySchema = Text(field) },
-                "key_schema_id" => fields with { KeySchemaId = Number(field) },
-                "value_schema" => fields with { ValueSchema = Text(field) },
-                "value_schema_id" => fields with { ValueSchemaId = Number(field) },
+                "key_schema" => fields with { KeySchema = ReadOptionalString(field) },
+                "key_schema_id" => fields with { KeySchemaId = ReadOptionalInteger(field) },
+                "value_schema" => fields with { ValueSchema = ReadOptionalString(field) },
+                "value_schema_id" => fields with { ValueSchemaId = ReadOptionalInteger(field) },
                 _ => throw V2Errors.UnknownField(field.Name),
             };
         }
@@ -143,7 +143,7 @@ internal sealed class ProduceRequest
         return await codecs.FindWriterAsync(topic, part, choice, cancellation);
     }
 
-    private void Add(JsonElement record, DataWriter? keyWriter, DataWriter? valueWriter)
+    private void AddRecord(JsonElement record, DataWriter? keyWriter, DataWriter? valueWriter)
     {
         if (record.ValueKind != JsonValueKind.Object)
         {
@@ -163,17 +163,17 @@ internal sealed class ProduceRequest
                     value = field.Value;
                     break;
                 case "partition":
-                    partition = Number(field);
+                    partition = ReadOptionalInteger(field);
                     break;
                 default:
                     throw V2Errors.UnknownField(field.Name);
             }
         }
 
-        _records.Add((partition, Write(key, keyWriter, KeyOrValue.Key), Write(value, valueWriter, KeyOrValue.Value)));
+        _records.Add((partition, AppendKeyOrValue(key, keyWriter, KeyOrValue.Key), AppendKeyOrValue(value, valueWriter, KeyOrValue.Value)));
     }
 
-    private Range? Write(JsonElement json, DataWriter? writer, KeyOrValue part)
+    private Range? AppendKeyOrValue(JsonElement json, DataWriter? writer, KeyOrValue part)
     {
         if (writer is null)
         {
@@ -191,16 +191,16 @@ internal sealed class ProduceRequest
     }
 
     // Without the cast, null would convert to empty memory, which is an empty key or value and not a missing one.
-    private ReadOnlyMemory<byte>? Part(Range? range) => range is { } slice ? _bytes.WrittenMemory[slice] : (ReadOnlyMemory<byte>?)null;
+    private ReadOnlyMemory<byte>? SliceBuffer(Range? range) => range is { } slice ? _bytes.WrittenMemory[slice] : (ReadOnlyMemory<byte>?)null;
 
-    private static string? Text(JsonProperty field) => field.Value.ValueKind switch
+    private static string? ReadOptionalString(JsonProperty field) => field.Value.ValueKind switch
     {
         JsonValueKind.Null => null,
         JsonValueKind.String => field.ReadText(),
         _ => throw V2Errors.Malformed($"{field.Name} must be a string."),
     };
 
-    private static int? Number(JsonProperty field) => field.Value.ValueKind switch
+    private static int? ReadOptionalInteger(JsonProperty field) => field.Value.ValueKind switch
     {
         JsonValueKind.Null => null,
         JsonValueKind.Number when field.Value.TryGetInt32(out var number) && number >= 0 => number,

@@ -10,12 +10,12 @@ namespace Milena.RestProxy.V2;
 internal sealed class ReadProgress
 {
     private readonly Lock _lock = new();
-    private readonly LinkedList<ConsumedRecord<byte[], byte[]>> _ready = [];
-    private readonly Dictionary<TopicPartition, CommittedOffset> _given = [];
-    private readonly Dictionary<TopicPartition, CommittedOffset> _processed = [];
+    private readonly LinkedList<ConsumedRecord<byte[], byte[]>> _bufferedRecords = [];
+    private readonly Dictionary<TopicPartition, CommittedOffset> _deliveredOffsets = [];
+    private readonly Dictionary<TopicPartition, CommittedOffset> _processedOffsets = [];
 
     /// <summary>For each revoked partition, where reading continues if it is assigned again.</summary>
-    private readonly Dictionary<TopicPartition, long> _left = [];
+    private readonly Dictionary<TopicPartition, long> _resumeOffsets = [];
 
     public bool HasReady
     {
@@ -23,18 +23,18 @@ internal sealed class ReadProgress
         {
             lock (_lock)
             {
-                return _ready.Count > 0;
+                return _bufferedRecords.Count > 0;
             }
         }
     }
 
-    public void Fetched(IReadOnlyList<ConsumedRecord<byte[], byte[]>> records)
+    public void BufferRecords(IReadOnlyList<ConsumedRecord<byte[], byte[]>> records)
     {
         lock (_lock)
         {
             foreach (var record in records)
             {
-                _ready.AddLast(record);
+                _bufferedRecords.AddLast(record);
             }
         }
     }
@@ -43,10 +43,10 @@ internal sealed class ReadProgress
     {
         lock (_lock)
         {
-            record = _ready.First?.Value!;
+            record = _bufferedRecords.First?.Value!;
             if (record is not null)
             {
-                _ready.RemoveFirst();
+                _bufferedRecords.RemoveFirst();
             }
 
             return record is not null;
@@ -54,13 +54,13 @@ internal sealed class ReadProgress
     }
 
     /// <summary>Notes that the client receives these records.</summary>
-    public void Given(IEnumerable<ConsumedRecord<byte[], byte[]>> records)
+    public void MarkDelivered(IEnumerable<ConsumedRecord<byte[], byte[]>> records)
     {
         lock (_lock)
         {
             foreach (var record in records)
             {
-                _given[record.TopicPartition] = new CommittedOffset(record.Offset + 1, LeaderEpoch: record.LeaderEpoch);
+                _deliveredOffsets[record.TopicPartition] = new CommittedOffset(record.Offset + 1, LeaderEpoch: record.LeaderEpoch);
             }
         }
     }
@@ -72,30 +72,30 @@ internal sealed class ReadProgress
         {
             foreach (var record in records.Reverse())
             {
-                if (_left.TryGetValue(record.TopicPartition, out var resumeOffset))
+                if (_resumeOffsets.TryGetValue(record.TopicPartition, out var resumeOffset))
                 {
                     // The partition was revoked in the meantime. If it is assigned again, reading continues at this record.
-                    _left[record.TopicPartition] = Math.Min(resumeOffset, record.Offset);
+                    _resumeOffsets[record.TopicPartition] = Math.Min(resumeOffset, record.Offset);
                 }
                 else
                 {
-                    _ready.AddFirst(record);
+                    _bufferedRecords.AddFirst(record);
                 }
             }
         }
     }
 
     /// <summary>Marks all records that the client has received as processed.</summary>
-    public void Processed()
+    public void MarkProcessed()
     {
         lock (_lock)
         {
-            foreach (var (partition, offset) in _given)
+            foreach (var (partition, offset) in _deliveredOffsets)
             {
-                _processed[partition] = offset;
+                _processedOffsets[partition] = offset;
             }
 
-            _given.Clear();
+            _deliveredOffsets.Clear();
         }
     }
 
@@ -103,22 +103,22 @@ internal sealed class ReadProgress
     /// <param name="assignment">
     /// The partitions that the instance has now. Others are left out, because one of them would make the group refuse the whole commit.
     /// </param>
-    public IReadOnlyDictionary<TopicPartition, CommittedOffset> ToCommit(IReadOnlyCollection<TopicPartition> assignment)
+    public IReadOnlyDictionary<TopicPartition, CommittedOffset> GetOffsetsToCommit(IReadOnlyCollection<TopicPartition> assignment)
     {
         lock (_lock)
         {
-            return _processed.Where(pair => assignment.Contains(pair.Key)).ToDictionary();
+            return _processedOffsets.Where(pair => assignment.Contains(pair.Key)).ToDictionary();
         }
     }
 
     /// <summary>Notes committed offsets, and forgets own offsets that are not ahead of them.</summary>
-    public void Committed(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets)
+    public void MarkCommitted(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets)
     {
         lock (_lock)
         {
             foreach (var (partition, offset) in offsets)
             {
-                foreach (var uncommittedOffsets in new[] { _given, _processed })
+                foreach (var uncommittedOffsets in new[] { _deliveredOffsets, _processedOffsets })
                 {
                     if (uncommittedOffsets.TryGetValue(partition, out var uncommitted) && uncommitted.Offset <= offset.Offset)
                     {
@@ -132,44 +132,44 @@ internal sealed class ReadProgress
     /// <summary>Notes that partitions are revoked, possibly only until the rebalance ends.</summary>
     /// <param name="positions">The next fetch offset of each partition; null if unknown.</param>
     /// <returns>The offsets to commit before other members continue.</returns>
-    public IReadOnlyDictionary<TopicPartition, CommittedOffset> Revoked(IReadOnlyDictionary<TopicPartition, long?> positions)
+    public IReadOnlyDictionary<TopicPartition, CommittedOffset> RevokePartitions(IReadOnlyDictionary<TopicPartition, long?> positions)
     {
         lock (_lock)
         {
             foreach (var (partition, position) in positions)
             {
-                var firstBuffered = _ready.FirstOrDefault(record => record.TopicPartition == partition);
+                var firstBuffered = _bufferedRecords.FirstOrDefault(record => record.TopicPartition == partition);
                 var resumeOffset = firstBuffered?.Offset ?? position;
                 if (resumeOffset is not null)
                 {
-                    _left[partition] = resumeOffset.Value;
+                    _resumeOffsets[partition] = resumeOffset.Value;
                 }
 
-                Drop(partition);
+                DropBufferedRecords(partition);
             }
 
-            return _processed.Where(pair => positions.ContainsKey(pair.Key)).ToDictionary();
+            return _processedOffsets.Where(pair => positions.ContainsKey(pair.Key)).ToDictionary();
         }
     }
 
     /// <summary>Notes that a partition is assigned to this instance.</summary>
     /// <returns>The client's position if this instance had the partition before; otherwise null.</returns>
-    public long? Assigned(TopicPartition partition)
+    public long? TakeResumeOffset(TopicPartition partition)
     {
         lock (_lock)
         {
-            return _left.Remove(partition, out var resumeOffset) ? resumeOffset : null;
+            return _resumeOffsets.Remove(partition, out var resumeOffset) ? resumeOffset : null;
         }
     }
 
     /// <summary>Forgets a partition's records and offsets, after a seek or when it is unassigned.</summary>
-    public void Moved(TopicPartition partition)
+    public void ResetPartition(TopicPartition partition)
     {
         lock (_lock)
         {
-            Drop(partition);
-            _given.Remove(partition);
-            _processed.Remove(partition);
+            DropBufferedRecords(partition);
+            _deliveredOffsets.Remove(partition);
+            _processedOffsets.Remove(partition);
         }
     }
 
@@ -177,21 +177,21 @@ internal sealed class ReadProgress
     {
         lock (_lock)
         {
-            _ready.Clear();
-            _given.Clear();
-            _processed.Clear();
-            _left.Clear();
+            _bufferedRecords.Clear();
+            _deliveredOffsets.Clear();
+            _processedOffsets.Clear();
+            _resumeOffsets.Clear();
         }
     }
 
-    private void Drop(TopicPartition partition)
+    private void DropBufferedRecords(TopicPartition partition)
     {
-        for (var node = _ready.First; node is not null;)
+        for (var node = _bufferedRecords.First; node is not null;)
         {
             var next = node.Next;
             if (node.Value.TopicPartition == partition)
             {
-                _ready.Remove(node);
+                _bufferedRecords.Remove(node);
             }
 
             node = next;

@@ -11,16 +11,16 @@ namespace Milena.RestProxy.V2;
 internal sealed class RecordsResponse(HttpContext context, RecordCodecs codecs, EmbeddedFormat format, long maxBytes)
 {
     /// <summary>The usual size of its buffers. Reserving them turns readers away while the budget is exhausted.</summary>
-    public const int BufferBytes = 4 * PieceBytes;
+    public const int BufferBytes = 4 * ChunkBytes;
 
-    private const int PieceBytes = 64 << 10;
+    private const int ChunkBytes = 64 << 10;
 
     /// <summary>
     /// How long a non-empty response waits for more records if the client set no minimum size. The other brokers respond within this time.
     /// </summary>
     private static readonly TimeSpan Linger = TimeSpan.FromMilliseconds(100);
 
-    private readonly ArrayBufferWriter<byte> _piece = new();
+    private readonly ArrayBufferWriter<byte> _chunk = new();
     private readonly ArrayBufferWriter<byte> _record = new();
     private readonly Utf8JsonWriter _json = new(
         Stream.Null, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true });
@@ -29,10 +29,10 @@ internal sealed class RecordsResponse(HttpContext context, RecordCodecs codecs, 
 
     public int Count { get; private set; }
 
-    public bool HasCapacityFor(ConsumedRecord<byte[], byte[]> record) => Count == 0 || _bytes + SizeOf(record) <= maxBytes;
+    public bool HasCapacityFor(ConsumedRecord<byte[], byte[]> record) => Count == 0 || _bytes + GetPayloadSize(record) <= maxBytes;
 
     /// <summary>How long to wait for more records.</summary>
-    public TimeSpan WaitFor(TimeSpan remaining, int? minBytes)
+    public TimeSpan GetFetchWait(TimeSpan remaining, int? minBytes)
     {
         var isBelowMinimum = minBytes is { } minimum && _bytes < minimum;
         if (Count == 0 || isBelowMinimum)
@@ -66,29 +66,29 @@ internal sealed class RecordsResponse(HttpContext context, RecordCodecs codecs, 
         _json.WriteNumber("offset"u8, record.Offset);
         _json.WriteEndObject();
         await _json.FlushAsync(cancellation);
-        _piece.Write(Count == 0 ? "["u8 : ","u8);
-        _piece.Write(_record.WrittenSpan);
-        _bytes += SizeOf(record);
+        _chunk.Write(Count == 0 ? "["u8 : ","u8);
+        _chunk.Write(_record.WrittenSpan);
+        _bytes += GetPayloadSize(record);
         Count++;
-        if (_piece.WrittenCount >= PieceBytes)
+        if (_chunk.WrittenCount >= ChunkBytes)
         {
             _body ??= context.BeginResponse();
-            await _body.WriteAsync(_piece.WrittenMemory, cancellation);
-            _piece.ResetWrittenCount();
+            await _body.WriteAsync(_chunk.WrittenMemory, cancellation);
+            _chunk.ResetWrittenCount();
         }
     }
 
     /// <summary>Completes the response. Nothing may be added afterwards.</summary>
     public Task EndAsync(CancellationToken cancellation)
     {
-        _piece.Write(Count == 0 ? "[]"u8 : "]"u8);
+        _chunk.Write(Count == 0 ? "[]"u8 : "]"u8);
         if (_body is null)
         {
-            return context.WriteAsync(_piece.WrittenMemory);
+            return context.WriteAsync(_chunk.WrittenMemory);
         }
 
-        return _body.WriteAsync(_piece.WrittenMemory, cancellation).AsTask();
+        return _body.WriteAsync(_chunk.WrittenMemory, cancellation).AsTask();
     }
 
-    private static long SizeOf(ConsumedRecord<byte[], byte[]> record) => (record.Key?.Length ?? 0) + (record.Value?.Length ?? 0);
+    private static long GetPayloadSize(ConsumedRecord<byte[], byte[]> record) => (record.Key?.Length ?? 0) + (record.Value?.Length ?? 0);
 }

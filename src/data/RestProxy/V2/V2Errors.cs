@@ -17,7 +17,7 @@ internal static class V2Errors
     public static RejectedException PartitionNotFound(HttpContext context) =>
         new(
             PartitionNotFoundCode,
-            $"The topic '{context.Topic()}' has no partition {context.PathValue("partition")}. GET /topics/{context.Topic()}/partitions lists them.");
+            $"The topic '{context.GetTopic()}' has no partition {context.PathValue("partition")}. GET /topics/{context.GetTopic()}/partitions lists them.");
 
     public static RejectedException InstanceNotFound(string group, string? name) =>
         new(
@@ -50,7 +50,7 @@ internal static class V2Errors
             StatusCodes.Status503ServiceUnavailable,
             $"There are {max} consumer instances, and there may be no more. Delete those that are not needed.");
 
-    public static RejectedException OfCluster(ClientException cause)
+    public static RejectedException FromClusterError(ClientException cause)
     {
         if (cause is CommitFailedException)
         {
@@ -58,11 +58,11 @@ internal static class V2Errors
         }
 
         var message = cause.Code == ErrorCode.UnknownTopicOrPartition ? cause.Message : $"Kafka error: {cause.Message}";
-        return new RejectedException(CodeOf(cause), message, cause);
+        return new RejectedException(GetErrorCode(cause), message, cause);
     }
 
     /// <summary>The API's code for an error. Also used for a single failed record in an otherwise successful request.</summary>
-    public static int CodeOf(ClientException error) => error.Code switch
+    public static int GetErrorCode(ClientException error) => error.Code switch
     {
         ErrorCode.SaslAuthenticationFailed => 40101,
         ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed => 40301,

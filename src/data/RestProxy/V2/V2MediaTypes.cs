@@ -9,9 +9,9 @@ internal static class V2MediaTypes
 {
     private const string Json = "application/json";
 
-    private const string Plain = "application/vnd.kafka.v2+json";
+    private const string GenericV2 = "application/vnd.kafka.v2+json";
 
-    private static readonly Dictionary<EmbeddedFormat, string> Embedded = new()
+    private static readonly Dictionary<EmbeddedFormat, string> MediaTypeByFormat = new()
     {
         [EmbeddedFormat.Binary] = "application/vnd.kafka.binary.v2+json",
         [EmbeddedFormat.Json] = "application/vnd.kafka.json.v2+json",
@@ -20,20 +20,20 @@ internal static class V2MediaTypes
         [EmbeddedFormat.Protobuf] = "application/vnd.kafka.protobuf.v2+json",
     };
 
-    private static readonly Dictionary<string, EmbeddedFormat> Formats =
-        Embedded.ToDictionary(entry => entry.Value, entry => entry.Key, StringComparer.OrdinalIgnoreCase);
+    private static readonly Dictionary<string, EmbeddedFormat> FormatByMediaType =
+        MediaTypeByFormat.ToDictionary(entry => entry.Value, entry => entry.Key, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Every route takes all of them, so that a client may always send the same headers.</summary>
-    public static ServedTypes All { get; } = new([Plain, .. Embedded.Values, Json]);
+    public static ServedTypes All { get; } = new([GenericV2, .. MediaTypeByFormat.Values, Json]);
 
     /// <summary>The media types that a response with records may have.</summary>
-    public static IReadOnlyList<string> ForRecords(EmbeddedFormat format) => [Embedded[format], Plain, Json];
+    public static IReadOnlyList<string> ForRecords(EmbeddedFormat format) => [MediaTypeByFormat[format], GenericV2, Json];
 
     /// <summary>The format of the records, from the request's content type. Without a type, they are binary.</summary>
     /// <exception cref="RejectedException">The type does not name a format.</exception>
-    public static EmbeddedFormat SentFormat(this HttpContext context)
+    public static EmbeddedFormat GetRequestFormat(this HttpContext context)
     {
-        if (Formats.TryGetValue(context.Request.ContentType ?? "", out var format))
+        if (FormatByMediaType.TryGetValue(context.Request.ContentType ?? "", out var format))
         {
             return format;
         }
@@ -44,12 +44,12 @@ internal static class V2MediaTypes
             return EmbeddedFormat.Binary;
         }
 
-        if (!Formats.TryGetValue(contentType.MediaType.ToString(), out format))
+        if (!FormatByMediaType.TryGetValue(contentType.MediaType.ToString(), out format))
         {
             throw new RejectedException(
                 StatusCodes.Status415UnsupportedMediaType,
                 $"The type {contentType.MediaType} does not say what the records are. "
-                    + $"Send a header 'Content-Type' with one of {string.Join(", ", Embedded.Values)}.");
+                    + $"Send a header 'Content-Type' with one of {string.Join(", ", MediaTypeByFormat.Values)}.");
         }
 
         return format;

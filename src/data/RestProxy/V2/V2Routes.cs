@@ -10,16 +10,16 @@ namespace Milena.RestProxy.V2;
 /// <summary>Adds paths with the media types of version 2, and turns failures of the cluster into errors of the API.</summary>
 internal sealed class V2Routes(IEndpointRouteBuilder routes)
 {
-    public void Get(string path, RequestDelegate handler) => Map(HttpMethods.Get, path, handler);
+    public void Get(string path, RequestDelegate handler) => MapRoute(HttpMethods.Get, path, handler);
 
-    public IEndpointConventionBuilder Post(string path, RequestDelegate handler) => Map(HttpMethods.Post, path, handler);
+    public IEndpointConventionBuilder Post(string path, RequestDelegate handler) => MapRoute(HttpMethods.Post, path, handler);
 
-    public void Delete(string path, RequestDelegate handler) => Map(HttpMethods.Delete, path, handler);
+    public void Delete(string path, RequestDelegate handler) => MapRoute(HttpMethods.Delete, path, handler);
 
-    private IEndpointConventionBuilder Map(string method, string path, RequestDelegate handler) =>
-        routes.MapMethods(path, [method], context => RespondAsync(context, handler)).WithMetadata(V2MediaTypes.All);
+    private IEndpointConventionBuilder MapRoute(string method, string path, RequestDelegate handler) =>
+        routes.MapMethods(path, [method], context => InvokeHandlerAsync(context, handler)).WithMetadata(V2MediaTypes.All);
 
-    private static async Task RespondAsync(HttpContext context, RequestDelegate handler)
+    private static async Task InvokeHandlerAsync(HttpContext context, RequestDelegate handler)
     {
         try
         {
@@ -27,17 +27,17 @@ internal sealed class V2Routes(IEndpointRouteBuilder routes)
         }
         catch (ClientException e)
         {
-            throw V2Errors.OfCluster(e);
+            throw V2Errors.FromClusterError(e);
         }
     }
 }
 
 internal static class V2Requests
 {
-    public static string Topic(this HttpContext context) => context.PathValue("topic")!;
+    public static string GetTopic(this HttpContext context) => context.PathValue("topic")!;
 
     /// <exception cref="RejectedException">The partition in the path is not a number, so it cannot exist.</exception>
-    public static int Partition(this HttpContext context)
+    public static int GetPartition(this HttpContext context)
     {
         if (!int.TryParse(context.PathValue("partition"), NumberStyles.None, CultureInfo.InvariantCulture, out var partition))
         {
@@ -49,7 +49,7 @@ internal static class V2Requests
 
     /// <returns>Null if the query string does not have the parameter.</returns>
     /// <exception cref="RejectedException">The parameter is not a number.</exception>
-    public static long? Number(this HttpContext context, string name)
+    public static long? GetQueryNumber(this HttpContext context, string name)
     {
         string? text = context.Request.Query[name];
         if (string.IsNullOrEmpty(text))
@@ -95,7 +95,7 @@ internal static class V2Requests
     }
 
     /// <summary>Responds with 204 No Content.</summary>
-    public static Task WriteNothing(this HttpContext context)
+    public static Task WriteNoContentAsync(this HttpContext context)
     {
         context.Response.StatusCode = StatusCodes.Status204NoContent;
         return Task.CompletedTask;

@@ -11,37 +11,37 @@ internal sealed record ClusterRequest(HttpContext Http, MilenaClient Client, str
     private Place? _cluster;
 
     /// <summary>The cluster's URL and resource name, as the client sees them.</summary>
-    public Place Cluster => _cluster ??= Place.Clusters(Http.Request).One(null, "kafka", ClusterId);
+    public Place Cluster => _cluster ??= Place.Clusters(Http.Request).AppendItem(null, "kafka", ClusterId);
 
     public AdminClient Admin => Client.Admin;
 
     /// <summary>Cancelled when the client disconnects.</summary>
     public CancellationToken Cancellation => Http.RequestAborted;
 
-    public string Topic => Text("topic_name");
+    public string Topic => GetPathValue("topic_name");
 
     /// <summary>A value of the path.</summary>
-    public string Text(string name) => Http.PathValue(name)!;
+    public string GetPathValue(string name) => Http.PathValue(name)!;
 
     /// <summary>A number in the path.</summary>
     /// <exception cref="RejectedException">The value is not a number, so the resource cannot exist.</exception>
-    public int Number(string name)
+    public int GetPathNumber(string name)
     {
-        if (!int.TryParse(Text(name), NumberStyles.None, CultureInfo.InvariantCulture, out var number))
+        if (!int.TryParse(GetPathValue(name), NumberStyles.None, CultureInfo.InvariantCulture, out var number))
         {
-            throw V3Errors.NotFound($"'{Text(name)}' is no number: there is no such {name}.");
+            throw V3Errors.NotFound($"'{GetPathValue(name)}' is no number: there is no such {name}.");
         }
 
         return number;
     }
 
     /// <summary>A parameter of the query; null where it is left out.</summary>
-    public string? Query(string name) => Http.Request.Query.TryGetValue(name, out var values) ? values[^1] : null;
+    public string? GetQueryValue(string name) => Http.Request.Query.TryGetValue(name, out var values) ? values[^1] : null;
 
     /// <exception cref="RejectedException">It is neither true nor false.</exception>
-    public bool Flag(string name)
+    public bool GetQueryFlag(string name)
     {
-        var text = Query(name);
+        var text = GetQueryValue(name);
         if (string.IsNullOrEmpty(text))
         {
             return false;
@@ -56,13 +56,13 @@ internal sealed record ClusterRequest(HttpContext Http, MilenaClient Client, str
     }
 
     /// <exception cref="RejectedException">There is no body, or it has another shape.</exception>
-    public ValueTask<T> ReadAsync<T>(JsonTypeInfo<T> type)
+    public ValueTask<T> ReadBodyAsync<T>(JsonTypeInfo<T> type)
     {
         // HTTP/2 may send a body without either header.
         var announcesNoBody = Http.Request is { ContentLength: null or 0, Headers.TransferEncoding.Count: 0 };
         if (announcesNoBody && Http.Request.Protocol == "HTTP/1.1")
         {
-            throw V3Errors.Payload("The request's body is empty.");
+            throw V3Errors.InvalidPayload("The request's body is empty.");
         }
 
         return Http.ReadJsonAsync(type);
@@ -70,7 +70,7 @@ internal sealed record ClusterRequest(HttpContext Http, MilenaClient Client, str
 
     public Task RespondAsync<T>(T value, JsonTypeInfo<T> type, int status = StatusCodes.Status200OK) => Http.WriteJsonAsync(value, type, status);
 
-    public Task RespondDone()
+    public Task RespondNoContentAsync()
     {
         Http.Response.StatusCode = StatusCodes.Status204NoContent;
         return Task.CompletedTask;

@@ -29,17 +29,17 @@ internal sealed class ClusterRoutes(IEndpointRouteBuilder routes, Upstream upstr
 
     /// <summary>Maps the route that lists all clusters. A proxy has exactly one.</summary>
     public void GetClusters(Func<ClusterRequest, Task> handler, RouteDoc doc) =>
-        routes.MapMethods(Clusters, [HttpMethods.Get], context => RespondAsync(context, handler)).WithMetadata(doc);
+        routes.MapMethods(Clusters, [HttpMethods.Get], context => InvokeHandlerAsync(context, handler)).WithMetadata(doc);
 
     /// <param name="path">Below the cluster; empty for the cluster itself.</param>
     public IEndpointConventionBuilder Map(string method, string path, Func<ClusterRequest, Task> handler, RouteDoc doc) =>
-        routes.MapMethods($"{Clusters}/{{{ClusterId}}}{path}", [method], context => RespondAsync(context, handler)).WithMetadata(doc);
+        routes.MapMethods($"{Clusters}/{{{ClusterId}}}{path}", [method], context => InvokeHandlerAsync(context, handler)).WithMetadata(doc);
 
-    private async Task RespondAsync(HttpContext context, Func<ClusterRequest, Task> handler)
+    private async Task InvokeHandlerAsync(HttpContext context, Func<ClusterRequest, Task> handler)
     {
         try
         {
-            var client = await upstream.ClientAsync(context);
+            var client = await upstream.GetClientAsync(context);
             _clusterId ??= (await client.Admin.DescribeClusterAsync(cancellation: context.RequestAborted)).Id;
             var id = _clusterId ?? "";
             if (context.PathValue(ClusterId) is { } requestedId && requestedId != id)
@@ -51,7 +51,7 @@ internal sealed class ClusterRoutes(IEndpointRouteBuilder routes, Upstream upstr
         }
         catch (ClientException e)
         {
-            throw V3Errors.Of(e);
+            throw V3Errors.FromClusterError(e);
         }
     }
 }

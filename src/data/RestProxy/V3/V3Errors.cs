@@ -18,12 +18,12 @@ internal static class V3Errors
         new(40402, $"The topic has no partition {partition}. Partitions count from 0, and the topic's /partitions lists them.");
 
     /// <summary>The body is missing or has invalid content.</summary>
-    public static RejectedException Payload(string reason) => new(42206, $"Payload error. {reason}");
+    public static RejectedException InvalidPayload(string reason) => new(42206, $"Payload error. {reason}");
 
     /// <summary>Converts an error from the cluster to an error of the API.</summary>
-    public static RejectedException Of(ClientException e) => new(CodeOf(e.Code), e.Message, e);
+    public static RejectedException FromClusterError(ClientException e) => new(ToApiErrorCode(e.Code), e.Message, e);
 
-    private static int CodeOf(ErrorCode code) => code switch
+    private static int ToApiErrorCode(ErrorCode code) => code switch
     {
         ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId => UnknownTopicOrPartition,
         ErrorCode.GroupIdNotFound or ErrorCode.UnknownMemberId => 404,

@@ -21,7 +21,7 @@ internal sealed record SchemaRequest(
     IReadOnlyList<EntityTags>? SchemaTagsToRemove = null,
     bool? PropagateSchemaTags = null)
 {
-    public static SchemaRequest Of(SchemaDefinition schema) => new(schema.Text, SchemaTypes.Written(schema.Format), schema.References);
+    public static SchemaRequest Of(SchemaDefinition schema) => new(schema.Text, SchemaTypes.GetStoredName(schema.Format), schema.References);
 }
 
 /// <summary>A new version with other tags, metadata or rules.</summary>
@@ -72,18 +72,18 @@ internal sealed record SchemaResponse
     public bool? Deleted { get; init; }
 
     /// <summary>The response to a registration.</summary>
-    public static SchemaResponse Registered(SchemaVersion version, bool isFull)
+    public static SchemaResponse ForRegistration(SchemaVersion version, bool isFull)
     {
         if (!isFull)
         {
             return new SchemaResponse { Id = version.Id };
         }
 
-        return OfVersion(version, isFull) with { Subject = null };
+        return ForVersion(version, isFull) with { Subject = null };
     }
 
     /// <summary>A version of a subject.</summary>
-    public static SchemaResponse OfVersion(SchemaVersion version, bool isFull) => OfId(version, isFull) with
+    public static SchemaResponse ForVersion(SchemaVersion version, bool isFull) => ForId(version, isFull) with
     {
         Subject = version.Subject,
         Version = version.Version,
@@ -92,7 +92,7 @@ internal sealed record SchemaResponse
     };
 
     /// <summary>The schema of an id.</summary>
-    public static SchemaResponse OfId(SchemaVersion version, bool isFull)
+    public static SchemaResponse ForId(SchemaVersion version, bool isFull)
     {
         Guid? guid = isFull ? SchemaGuid.Of(version) : null;
         var schemaType = isFull ? version.Type : version.SchemaType;

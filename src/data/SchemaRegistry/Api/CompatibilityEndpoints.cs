@@ -15,27 +15,27 @@ internal sealed class CompatibilityEndpoints(RegistryLog log, Compatibility comp
     }
 
     private Task CheckAgainstAllVersionsAsync(HttpContext context) =>
-        CheckAsync(context, (state, subject) => state.LiveVersionsOf(subject));
+        CheckCompatibilityAsync(context, (state, subject) => state.LiveVersionsOf(subject));
 
     private Task CheckAgainstVersionAsync(HttpContext context)
     {
         var version = VersionNumber.Parse(context.PathValue("version")!);
         if (version == VersionNumber.Latest)
         {
-            return CheckAsync(context, (state, subject) => state.LiveVersionsOf(subject).TakeLast(1));
+            return CheckCompatibilityAsync(context, (state, subject) => state.LiveVersionsOf(subject).TakeLast(1));
         }
 
-        return CheckAsync(
+        return CheckCompatibilityAsync(
             context, (state, subject) => [VersionNumber.Find(state, subject, version, withDeleted: false)]);
     }
 
-    private async Task CheckAsync(HttpContext context, Func<RegistryState, string, IEnumerable<SchemaVersion>> selectVersions)
+    private async Task CheckCompatibilityAsync(HttpContext context, Func<RegistryState, string, IEnumerable<SchemaVersion>> selectVersions)
     {
-        var request = context.WithSeenReferences(await context.ReadRequestAsync(RegistryJson.Relaxed.SchemaRequest));
+        var request = context.AuthorizeReferences(await context.ReadRequestAsync(RegistryJson.Relaxed.SchemaRequest));
         var state = await log.ReadAsync(context.RequestAborted);
-        var subject = context.Subject(state, Operation.Describe);
+        var subject = context.GetAuthorizedSubject(state, Operation.Describe);
         var previous = selectVersions(state, subject);
-        var isVerbose = context.Flag("verbose");
+        var isVerbose = context.GetQueryFlag("verbose");
         IReadOnlyList<string> problems;
         try
         {

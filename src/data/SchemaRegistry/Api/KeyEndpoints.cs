@@ -11,60 +11,60 @@ namespace Milena.SchemaRegistry.Api;
 /// <remarks>A DEK is a data encryption key. A KEK is the key encryption key that wraps it.</remarks>
 internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
 {
-    private const string Keks = "/dek-registry/v1/keks";
-    private const string OneKek = Keks + "/{name}";
-    private const string Deks = OneKek + "/deks/{subject}";
+    private const string KeksRoute = "/dek-registry/v1/keks";
+    private const string KekRoute = KeksRoute + "/{name}";
+    private const string DeksRoute = KekRoute + "/deks/{subject}";
 
     private static long NowMs => TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
 
     public void Map(RegistryRoutes routes)
     {
-        routes.Get(Keks, ListKeksAsync);
-        routes.Post(Keks, context => WriteKekAsync(context, (state, request) => KeyChanges.Create(state, request, NowMs)));
-        routes.Get(OneKek, GetKekAsync);
-        routes.Put(OneKek, context => WriteKekAsync(context, (state, request) => KeyChanges.Update(state, NameOf(context), request)));
-        routes.Delete(OneKek, context => ChangeKekAsync(context, DeletionOf(context)));
-        routes.Post(OneKek + "/undelete", context => ChangeKekAsync(context, KeyAction.Undelete));
-        routes.Get(OneKek + "/deks", ListSubjectsAsync);
-        routes.Post(OneKek + "/deks", CreateDekAsync);
-        routes.Post(Deks, CreateDekAsync);
-        routes.Get(Deks + "/versions", ListVersionsAsync);
-        foreach (var path in new[] { Deks, Deks + "/versions/{version}" })
+        routes.Get(KeksRoute, ListKeksAsync);
+        routes.Post(KeksRoute, context => WriteKekAsync(context, (state, request) => KeyChanges.CreateKek(state, request, NowMs)));
+        routes.Get(KekRoute, GetKekAsync);
+        routes.Put(KekRoute, context => WriteKekAsync(context, (state, request) => KeyChanges.UpdateKek(state, GetKekName(context), request)));
+        routes.Delete(KekRoute, context => ChangeKekAsync(context, GetDeleteAction(context)));
+        routes.Post(KekRoute + "/undelete", context => ChangeKekAsync(context, KeyAction.Undelete));
+        routes.Get(KekRoute + "/deks", ListSubjectsAsync);
+        routes.Post(KekRoute + "/deks", CreateDekAsync);
+        routes.Post(DeksRoute, CreateDekAsync);
+        routes.Get(DeksRoute + "/versions", ListVersionsAsync);
+        foreach (var path in new[] { DeksRoute, DeksRoute + "/versions/{version}" })
         {
             routes.Get(path, GetDekAsync);
-            routes.Delete(path, context => ChangeDeksAsync(context, DeletionOf(context)));
+            routes.Delete(path, context => ChangeDeksAsync(context, GetDeleteAction(context)));
             routes.Post(path + "/undelete", context => ChangeDeksAsync(context, KeyAction.Undelete));
         }
     }
 
-    private static string NameOf(HttpContext context) => context.PathValue("name")!;
+    private static string GetKekName(HttpContext context) => context.PathValue("name")!;
 
-    private static KeyAction DeletionOf(HttpContext context) => context.Flag("permanent") ? KeyAction.DeleteForGood : KeyAction.Delete;
+    private static KeyAction GetDeleteAction(HttpContext context) => context.GetQueryFlag("permanent") ? KeyAction.DeleteForGood : KeyAction.Delete;
 
     /// <summary>The subject whose ACLs apply. The key of one owner's data is kept under <c>subject@owner</c>.</summary>
-    private static string WithoutOwner(string subject) => SubjectName.WithoutContext(subject).Split('@', 2)[0];
+    private static string GetAclSubject(string subject) => SubjectName.WithoutContext(subject).Split('@', 2)[0];
 
-    private static DekPath PathOf(HttpContext context, Operation operation)
+    private static DekPath AuthorizeDekPath(HttpContext context, Operation operation)
     {
         var subject = SubjectName.Qualify(context.PathValue("context"), context.PathValue("subject")!);
-        context.Require(operation, WithoutOwner(subject));
-        var algorithm = KeyChanges.AlgorithmOf(context.Query("algorithm"));
+        context.Require(operation, GetAclSubject(subject));
+        var algorithm = KeyChanges.ParseAlgorithm(context.GetQueryValue("algorithm"));
         int? version = context.PathValue("version") is { } text ? VersionNumber.Parse(text) : null;
-        return new DekPath(NameOf(context), subject, algorithm, version);
+        return new DekPath(GetKekName(context), subject, algorithm, version);
     }
 
     private async Task ListKeksAsync(HttpContext context)
     {
         var state = await log.ReadAsync(context.RequestAborted);
-        var prefixes = context.Queries("subjectPrefix");
-        var includeDeleted = context.Flag("deleted");
+        var prefixes = context.GetQueryValues("subjectPrefix");
+        var includeDeleted = context.GetQueryFlag("deleted");
         var names = state.Keks.Where(kek => includeDeleted || kek.Value.Deleted != true).Select(kek => kek.Key);
         if (prefixes.Count > 0)
         {
-            names = names.Where(name => SubjectsOf(context, state, name).Any(HasRequestedPrefix));
+            names = names.Where(name => GetVisibleSubjects(context, state, name).Any(HasRequestedPrefix));
         }
 
-        await context.WriteJsonAsync(context.Page(names), RegistryJson.Relaxed.IReadOnlyListString);
+        await context.WriteJsonAsync(context.SelectPage(names), RegistryJson.Relaxed.IReadOnlyListString);
 
         bool HasRequestedPrefix(string subject) =>
             prefixes.Any(prefix => subject.StartsWith(prefix, StringComparison.Ordinal));
@@ -73,7 +73,7 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
     private async Task GetKekAsync(HttpContext context)
     {
         var state = await log.ReadAsync(context.RequestAborted);
-        var kek = KeyChanges.FindKek(state, NameOf(context), context.Flag("deleted"));
+        var kek = KeyChanges.FindKek(state, GetKekName(context), context.GetQueryFlag("deleted"));
         await context.WriteJsonAsync(kek, RegistryJson.Relaxed.Kek);
     }
 
@@ -88,23 +88,23 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
     private async Task ChangeKekAsync(HttpContext context, KeyAction action)
     {
         context.Require(Operation.Alter, subject: null);
-        var name = NameOf(context);
-        await log.WriteAsync(state => KeyChanges.Change(state, name, action), context.RequestAborted);
+        var name = GetKekName(context);
+        await log.WriteAsync(state => KeyChanges.ChangeKek(state, name, action), context.RequestAborted);
         ChangeLog.KekChanged(logger, name, action);
         context.Response.StatusCode = StatusCodes.Status204NoContent;
     }
 
-    private static IEnumerable<string> SubjectsOf(HttpContext context, KeyState state, string kek) =>
-        state.DeksOf(kek).Where(dek => context.Flag("deleted") || dek.Deleted != true).Select(dek => dek.Subject!).Distinct()
-            .Where(subject => context.MaySee(WithoutOwner(subject)));
+    private static IEnumerable<string> GetVisibleSubjects(HttpContext context, KeyState state, string kek) =>
+        state.GetDeks(kek).Where(dek => context.GetQueryFlag("deleted") || dek.Deleted != true).Select(dek => dek.Subject!).Distinct()
+            .Where(subject => context.MaySee(GetAclSubject(subject)));
 
     private async Task ListSubjectsAsync(HttpContext context)
     {
         var state = await log.ReadAsync(context.RequestAborted);
         // This rejects an unknown KEK.
-        KeyChanges.FindKek(state, NameOf(context), context.Flag("deleted"));
+        KeyChanges.FindKek(state, GetKekName(context), context.GetQueryFlag("deleted"));
         await context.WriteJsonAsync(
-            context.Page(SubjectsOf(context, state, NameOf(context)).Order(StringComparer.Ordinal)), RegistryJson.Relaxed.IReadOnlyListString);
+            context.SelectPage(GetVisibleSubjects(context, state, GetKekName(context)).Order(StringComparer.Ordinal)), RegistryJson.Relaxed.IReadOnlyListString);
     }
 
     private async Task CreateDekAsync(HttpContext context)
@@ -117,21 +117,21 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
         }
 
         var subject = SubjectName.Qualify(context.PathValue("context"), subjectName);
-        context.Require(Operation.Write, WithoutOwner(subject));
-        if (context.Flag("rewrap"))
+        context.Require(Operation.Write, GetAclSubject(subject));
+        if (context.GetQueryFlag("rewrap"))
         {
             throw RegistryErrors.Unsupported("'rewrap'");
         }
 
-        request = request with { KekName = NameOf(context), Subject = subject };
+        request = request with { KekName = GetKekName(context), Subject = subject };
         var dek = await log.WriteAsync(
             state =>
             {
-                var decision = KeyChanges.Create(state, request, NowMs);
-                if (state.ValueOf(decision.Result.Key) is not null)
+                var decision = KeyChanges.CreateDek(state, request, NowMs);
+                if (state.SerializeValue(decision.Result.Key) is not null)
                 {
                     // The request deletes or restores a key that exists.
-                    context.Require(Operation.Delete, WithoutOwner(subject));
+                    context.Require(Operation.Delete, GetAclSubject(subject));
                 }
 
                 return decision;
@@ -142,17 +142,17 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
 
     private async Task ListVersionsAsync(HttpContext context)
     {
-        var path = PathOf(context, Operation.Describe);
-        var deks = KeyChanges.FindDeks(await log.ReadAsync(context.RequestAborted), path, context.Flag("deleted"));
-        await context.WriteJsonAsync(context.Page(deks.Select(dek => dek.Version!.Value)), RegistryJson.Relaxed.IReadOnlyListInt32);
+        var path = AuthorizeDekPath(context, Operation.Describe);
+        var deks = KeyChanges.FindDeks(await log.ReadAsync(context.RequestAborted), path, context.GetQueryFlag("deleted"));
+        await context.WriteJsonAsync(context.SelectPage(deks.Select(dek => dek.Version!.Value)), RegistryJson.Relaxed.IReadOnlyListInt32);
     }
 
     private async Task GetDekAsync(HttpContext context)
     {
         // Without a version the path means the first, because data that names no version was encrypted with it.
-        var path = PathOf(context, Operation.Describe);
+        var path = AuthorizeDekPath(context, Operation.Describe);
         var state = await log.ReadAsync(context.RequestAborted);
-        var deks = KeyChanges.FindDeks(state, path with { Version = path.Version ?? 1 }, context.Flag("deleted"));
+        var deks = KeyChanges.FindDeks(state, path with { Version = path.Version ?? 1 }, context.GetQueryFlag("deleted"));
         if (deks is not [var dek])
         {
             throw KeyChanges.NotFound(path.Subject);
@@ -163,12 +163,12 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
 
     private async Task ChangeDeksAsync(HttpContext context, KeyAction action)
     {
-        var path = PathOf(context, Operation.Delete);
+        var path = AuthorizeDekPath(context, Operation.Delete);
         var isRepeated = false;
         await log.WriteAsync(
             state =>
             {
-                var decision = KeyChanges.Change(state, path, action, isRepeated);
+                var decision = KeyChanges.ChangeDeks(state, path, action, isRepeated);
                 isRepeated = true;
                 return decision;
             },

@@ -15,23 +15,23 @@ internal static class RegistryRequest
     /// <summary>The subject in the path, qualified with the context from the path or from its name. Aliases are resolved.</summary>
     /// <param name="operation">What the client wants to do with it.</param>
     /// <exception cref="RejectedException">The client may not do that.</exception>
-    public static string Subject(this HttpContext context, RegistryState state, Operation operation)
+    public static string GetAuthorizedSubject(this HttpContext context, RegistryState state, Operation operation)
     {
-        var subject = context.NamedSubject(state);
+        var subject = context.GetPathSubject(state);
         context.Require(operation, subject);
         return subject;
     }
 
-    /// <summary>As <see cref="Subject"/>, without the check of a permission.</summary>
-    public static string NamedSubject(this HttpContext context, RegistryState state) =>
-        state.Resolve(SubjectName.Qualify(context.PathValue("context"), context.PathValue("subject")!));
+    /// <summary>As <see cref="GetAuthorizedSubject"/>, without the check of a permission.</summary>
+    public static string GetPathSubject(this HttpContext context, RegistryState state) =>
+        state.ResolveAlias(SubjectName.Qualify(context.PathValue("context"), context.PathValue("subject")!));
 
     /// <summary>Finds a version under the subject in the path, or, if the options say so, under its name in another context.</summary>
     /// <remarks>Milena's serializers disable the search with a header, because an id from another context means another schema to their readers.</remarks>
     public static SchemaVersion FindInContexts(
         this HttpContext context, RegistryState state, RegistryOptions options, Func<string, SchemaVersion> find)
     {
-        var subject = context.Subject(state, Operation.Describe);
+        var subject = context.GetAuthorizedSubject(state, Operation.Describe);
         if (options.SearchesContexts && !context.WantsOwnContext())
         {
             return OtherContexts.Find(state, subject, find);
@@ -69,8 +69,8 @@ internal static class RegistryRequest
     }
 
     /// <summary>The level of settings that the path names: a subject, a context, or null for the whole registry.</summary>
-    /// <inheritdoc cref="Subject" path="/*[self::param or self::exception]"/>
-    public static string? Level(this HttpContext context, Operation operation)
+    /// <inheritdoc cref="GetAuthorizedSubject" path="/*[self::param or self::exception]"/>
+    public static string? GetAuthorizedLevel(this HttpContext context, Operation operation)
     {
         var name = SubjectName.Qualify(context.PathValue("context"), context.PathValue("subject") ?? "");
         var level = string.IsNullOrEmpty(name) ? null : name;
@@ -80,36 +80,36 @@ internal static class RegistryRequest
 
     /// <summary>The context in which to look up the path's schema id: that of the path, or of the query's subject.</summary>
     /// <remarks>If contexts are searched, it may be another one, in which a subject of the same name has the id.</remarks>
-    public static string IdContext(this HttpContext context, RegistryState state, RegistryOptions options)
+    public static string ResolveIdContext(this HttpContext context, RegistryState state, RegistryOptions options)
     {
-        if (context.PathValue("context") is null && context.Query("subject") is null)
+        if (context.PathValue("context") is null && context.GetQueryValue("subject") is null)
         {
             return SubjectName.DefaultContext;
         }
 
-        var subject = context.QueriedSubject(state);
+        var subject = context.GetQuerySubject(state);
         if (options.SearchesContexts)
         {
-            return OtherContexts.IdOf(state, subject, context.Id()).Context;
+            return OtherContexts.ResolveId(state, subject, context.GetSchemaId()).Context;
         }
 
         return SubjectName.ContextOf(subject);
     }
 
     /// <summary>Whether records that are not in this state yet could give the id in the path another context.</summary>
-    public static bool IsIdContextOpen(this HttpContext context, RegistryState state, RegistryOptions options)
+    public static bool CanIdContextChange(this HttpContext context, RegistryState state, RegistryOptions options)
     {
-        if (!options.SearchesContexts || context.Query("subject") is null)
+        if (!options.SearchesContexts || context.GetQueryValue("subject") is null)
         {
             return false;
         }
 
-        var subject = context.QueriedSubject(state);
+        var subject = context.GetQuerySubject(state);
         return SubjectName.ContextOf(subject) == SubjectName.DefaultContext
-            && !state.VersionsOf(subject).Values.Any(version => version.Id == context.Id());
+            && !state.VersionsOf(subject).Values.Any(version => version.Id == context.GetSchemaId());
     }
 
-    public static int Id(this HttpContext context)
+    public static int GetSchemaId(this HttpContext context)
     {
         if (!int.TryParse(context.PathValue("id"), NumberStyles.None, CultureInfo.InvariantCulture, out var id))
         {
@@ -119,7 +119,7 @@ internal static class RegistryRequest
         return id;
     }
 
-    public static string? Query(this HttpContext context, string name)
+    public static string? GetQueryValue(this HttpContext context, string name)
     {
         // Check for a query first: most requests have none, and ASP.NET Core would allocate an empty collection for each.
         if (context.Request.QueryString.HasValue && context.Request.Query.TryGetValue(name, out var values))
@@ -131,7 +131,7 @@ internal static class RegistryRequest
     }
 
     /// <summary>All values of a parameter that may come several times.</summary>
-    public static IReadOnlyList<string> Queries(this HttpContext context, string name) => [.. context.Request.Query[name].OfType<string>()];
+    public static IReadOnlyList<string> GetQueryValues(this HttpContext context, string name) => [.. context.Request.Query[name].OfType<string>()];
 
     /// <summary>Whether the response has all members that Confluent Platform 8 sends, such as <c>guid</c>.</summary>
     /// <remarks>Confluent's old Java clients fail on unknown members. They send the JDK's user agent, and lack the header of the new ones.</remarks>
@@ -142,7 +142,7 @@ internal static class RegistryRequest
     /// <summary>The records and fields of a schema that have the tags that <c>findTags</c> asks for; null where it asks for none.</summary>
     public static IReadOnlyList<EntityTags>? FindTags(this HttpContext context, SchemaVersion version)
     {
-        var tags = context.Queries("findTags");
+        var tags = context.GetQueryValues("findTags");
         if (tags.Count == 0)
         {
             return null;
@@ -151,13 +151,13 @@ internal static class RegistryRequest
         return InlineTags.Find(SchemaTypes.Find(version.SchemaType)!.Value, version.Schema, tags);
     }
 
-    public static bool Flag(this HttpContext context, string name) => "true".Equals(context.Query(name), StringComparison.OrdinalIgnoreCase);
+    public static bool GetQueryFlag(this HttpContext context, string name) => "true".Equals(context.GetQueryValue(name), StringComparison.OrdinalIgnoreCase);
 
     /// <summary>The part of a list that <c>offset</c> and <c>limit</c> select. A limit below 1 means no limit.</summary>
-    public static IReadOnlyList<T> Page<T>(this HttpContext context, IEnumerable<T> all)
+    public static IReadOnlyList<T> SelectPage<T>(this HttpContext context, IEnumerable<T> all)
     {
-        var page = all.Skip(context.Number("offset") ?? 0);
-        if (context.Number("limit") is { } limit and > 0)
+        var page = all.Skip(context.GetQueryNumber("offset") ?? 0);
+        if (context.GetQueryNumber("limit") is { } limit and > 0)
         {
             page = page.Take(limit);
         }
@@ -165,12 +165,12 @@ internal static class RegistryRequest
         return [.. page];
     }
 
-    private static string QueriedSubject(this HttpContext context, RegistryState state) =>
-        state.Resolve(SubjectName.Qualify(context.PathValue("context"), context.Query("subject") ?? ""));
+    private static string GetQuerySubject(this HttpContext context, RegistryState state) =>
+        state.ResolveAlias(SubjectName.Qualify(context.PathValue("context"), context.GetQueryValue("subject") ?? ""));
 
-    private static int? Number(this HttpContext context, string name)
+    private static int? GetQueryNumber(this HttpContext context, string name)
     {
-        var text = context.Query(name);
+        var text = context.GetQueryValue(name);
         if (string.IsNullOrEmpty(text))
         {
             return null;

@@ -27,7 +27,7 @@ internal sealed class ResponseCache(RegistryLog log)
     private readonly ConditionalWeakTable<RegistryState, BoundedCache<Key, Entry>> _byState = [];
 
     /// <summary>For the routes whose handlers respond with <see cref="WriteAsync"/>.</summary>
-    public InlineHandler Handler => new(TryRespondAsync) { MaxBodyBytes = MaxBodyBytes };
+    public InlineHandler Handler => new(TryRespondFromCacheAsync) { MaxBodyBytes = MaxBodyBytes };
 
     /// <param name="state">The state that the response was made from.</param>
     /// <param name="condition">Null if the response must not be repeated.</param>
@@ -43,7 +43,7 @@ internal sealed class ResponseCache(RegistryLog log)
         return context.WriteAsync(json);
     }
 
-    private async ValueTask<bool> TryRespondAsync(HttpContext context, byte[] body)
+    private async ValueTask<bool> TryRespondFromCacheAsync(HttpContext context, byte[] body)
     {
         var request = context.Request;
         var key = new Key((request.Path.Value!, request.QueryString.Value ?? "", context.TakesFullResponses(), context.WantsOwnContext()), body);
@@ -52,7 +52,7 @@ internal sealed class ResponseCache(RegistryLog log)
         {
             var isImmutable = entry.Condition.Operation is null;
             var isCurrent = isImmutable || ReferenceEquals(await log.TryReadNewestAsync(), state);
-            if (isCurrent && Authorize(context, entry.Condition))
+            if (isCurrent && TryAuthorize(context, entry.Condition))
             {
                 await context.WriteAsync(entry.Json);
                 return true;
@@ -66,7 +66,7 @@ internal sealed class ResponseCache(RegistryLog log)
 
     /// <returns>False if the client cannot see the schema of an id under this subject. It may under another.</returns>
     /// <exception cref="RejectedException">The client lacks a permission.</exception>
-    private static bool Authorize(HttpContext context, CacheCondition condition)
+    private static bool TryAuthorize(HttpContext context, CacheCondition condition)
     {
         if (condition.Operation is not { } operation)
         {
@@ -75,7 +75,7 @@ internal sealed class ResponseCache(RegistryLog log)
 
         if (condition.Request is { References.Count: > 0 } request)
         {
-            context.WithSeenReferences(request);
+            context.AuthorizeReferences(request);
         }
 
         context.Require(operation, condition.Subject);

@@ -12,9 +12,9 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
 {
     public void Map(RegistryRoutes routes)
     {
-        routes.Get("/schemas", ListAsync);
+        routes.Get("/schemas", ListSchemasAsync);
         routes.Get("/schemas/types", context => context.WriteJsonAsync(SchemaTypes.All, RegistryJson.Relaxed.IReadOnlyListString));
-        routes.Get("/schemas/ids/{id}", GetAsync, cache.Handler);
+        routes.Get("/schemas/ids/{id}", GetByIdAsync, cache.Handler);
         routes.Get("/schemas/ids/{id}/schema", GetSchemaTextAsync);
         routes.Get("/schemas/ids/{id}/subjects", ListSubjectsAsync);
         routes.Get("/schemas/ids/{id}/versions", ListVersionsAsync);
@@ -22,55 +22,55 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
         routes.Get("/schemas/guids/{guid}/ids", ListIdsAsync);
     }
 
-    private async Task GetAsync(HttpContext context)
+    private async Task GetByIdAsync(HttpContext context)
     {
-        var (state, version) = await ReadAsync(context);
-        var id = IdOf(context, state);
+        var (state, version) = await ReadVersionByIdAsync(context);
+        var id = ResolveContextId(context, state);
         // A client that sees only some of the id's subjects may get another version than the others.
-        var isSameForAllClients = Choose(context, state, id, state.ById[id]).Key == version.Key;
+        var isSameForAllClients = ChooseVersion(context, state, id, state.ById[id]).Key == version.Key;
         var isFull = context.TakesFullResponses();
-        int? maxId = context.Flag("fetchMaxId") ? state.HighestIds.GetValueOrDefault(id.Context) : null;
-        var response = SchemaResponse.OfId(version, isFull) with
+        int? maxId = context.GetQueryFlag("fetchMaxId") ? state.HighestIds.GetValueOrDefault(id.Context) : null;
+        var response = SchemaResponse.ForId(version, isFull) with
         {
             SchemaTags = context.FindTags(version),
             MaxId = maxId,
         };
-        if (isFull && context.Query("subject") is not null)
+        if (isFull && context.GetQueryValue("subject") is not null)
         {
             response = response with { Subject = version.Subject, Version = version.Version };
         }
 
-        var isCacheable = isSameForAllClients && !context.IsIdContextOpen(state, log.Options);
+        var isCacheable = isSameForAllClients && !context.CanIdContextChange(state, log.Options);
         var condition = isCacheable ? new CacheCondition(version.Subject, Operation: null) : null;
         await cache.WriteAsync(context, response, state, condition);
     }
 
     private async Task GetSchemaTextAsync(HttpContext context)
     {
-        var (_, version) = await ReadAsync(context);
+        var (_, version) = await ReadVersionByIdAsync(context);
         await context.WriteTextAsync(version.Schema);
     }
 
     private async Task GetByGuidAsync(HttpContext context)
     {
-        var guid = GuidOf(context);
-        var state = log.State.IdOf(guid) is null ? await log.ReadWithAsync(guid, context.RequestAborted) : log.State;
-        if (state.IdOf(guid) is not { } id)
+        var guid = ParseGuid(context);
+        var state = log.State.FindId(guid) is null ? await log.ReadWithAsync(guid, context.RequestAborted) : log.State;
+        if (state.FindId(guid) is not { } id)
         {
             throw RegistryErrors.SchemaNotFound(guid);
         }
 
-        var version = context.Seen(state.ById[id])[0];
-        var formatted = reader.ReadAs(state, version, context.Query("format"));
-        var response = SchemaResponse.OfId(formatted, context.TakesFullResponses()) with { Guid = guid };
+        var version = context.FilterVisibleVersions(state.ById[id])[0];
+        var formatted = reader.ReadAs(state, version, context.GetQueryValue("format"));
+        var response = SchemaResponse.ForId(formatted, context.TakesFullResponses()) with { Guid = guid };
         await context.WriteJsonAsync(response, RegistryJson.Relaxed.SchemaResponse);
     }
 
     private async Task ListIdsAsync(HttpContext context)
     {
-        var guid = GuidOf(context);
+        var guid = ParseGuid(context);
         var state = await log.ReadAsync(context.RequestAborted);
-        var ids = state.IdsOf(guid);
+        var ids = state.FindIds(guid);
         if (context.Caller() is not null)
         {
             ids = ids.Where(id => state.ById[id].Exists(version => context.MaySee(version.Subject)));
@@ -81,30 +81,30 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
 
     private async Task ListSubjectsAsync(HttpContext context)
     {
-        var versions = await UsesAsync(context);
+        var versions = await FindVersionsUsingIdAsync(context);
         var subjects = versions.Select(version => version.Subject).Distinct();
-        await context.WriteJsonAsync(context.Page(subjects), RegistryJson.Relaxed.IReadOnlyListString);
+        await context.WriteJsonAsync(context.SelectPage(subjects), RegistryJson.Relaxed.IReadOnlyListString);
     }
 
     private async Task ListVersionsAsync(HttpContext context)
     {
-        var versions = await UsesAsync(context);
+        var versions = await FindVersionsUsingIdAsync(context);
         var keys = versions.Select(version => version.Key);
-        await context.WriteJsonAsync(context.Page(keys), RegistryJson.Relaxed.IReadOnlyListSubjectVersion);
+        await context.WriteJsonAsync(context.SelectPage(keys), RegistryJson.Relaxed.IReadOnlyListSubjectVersion);
     }
 
-    private async Task ListAsync(HttpContext context)
+    private async Task ListSchemasAsync(HttpContext context)
     {
         var state = await log.ReadAsync(context.RequestAborted);
-        var matchesPrefix = SubjectFilter.Of(context);
-        var withDeleted = context.Flag("deleted");
-        var latestOnly = context.Flag("latestOnly");
+        var matchesPrefix = SubjectFilter.FromRequest(context);
+        var withDeleted = context.GetQueryFlag("deleted");
+        var latestOnly = context.GetQueryFlag("latestOnly");
         var isFull = context.TakesFullResponses();
-        var aliasCandidates = context.Flag("aliases") ? state.Configs.Keys : [];
+        var aliasCandidates = context.GetQueryFlag("aliases") ? state.Configs.Keys : [];
         var aliasesByTarget = aliasCandidates
-            .Where(name => state.Resolve(name) != name && matchesPrefix(name) && context.MaySee(name))
+            .Where(name => state.ResolveAlias(name) != name && matchesPrefix(name) && context.MaySee(name))
             .Order(StringComparer.Ordinal)
-            .ToLookup(state.Resolve);
+            .ToLookup(state.ResolveAlias);
         var versions = state.Subjects
             .Where(subject => matchesPrefix(subject.Key) || aliasesByTarget.Contains(subject.Key))
             .Where(subject => context.MaySee(subject.Key))
@@ -113,12 +113,12 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
                 var listed = subject.Value.Values.Where(version => withDeleted || !version.Deleted);
                 return latestOnly ? listed.TakeLast(1) : listed;
             });
-        if (context.Query("ruleType") is { Length: > 0 } type)
+        if (context.GetQueryValue("ruleType") is { Length: > 0 } type)
         {
             versions = versions.Where(version => HasRule(version, type));
         }
 
-        var responses = context.Page(versions).Select(version => SchemaResponse.OfVersion(version, isFull) with
+        var responses = context.SelectPage(versions).Select(version => SchemaResponse.ForVersion(version, isFull) with
         {
             Aliases = aliasesByTarget.Contains(version.Subject) ? [.. aliasesByTarget[version.Subject]] : null,
         });
@@ -140,13 +140,13 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
         return rules.Any(rule => rule.TryGetProperty("type", out var ruleType) && ruleType.ToString() == type);
     }
 
-    private async Task<IEnumerable<SchemaVersion>> UsesAsync(HttpContext context)
+    private async Task<IEnumerable<SchemaVersion>> FindVersionsUsingIdAsync(HttpContext context)
     {
         // Catch up with the topic: unlike the schema of an id, the subjects that use it can change.
         var state = await log.ReadAsync(context.RequestAborted);
-        var versions = state.ById.GetValueOrDefault(IdOf(context, state)) ?? throw RegistryErrors.SchemaNotFound(context.Id());
-        versions = context.Seen(versions);
-        return versions.Where(version => !version.Deleted || context.Flag("deleted"))
+        var versions = state.ById.GetValueOrDefault(ResolveContextId(context, state)) ?? throw RegistryErrors.SchemaNotFound(context.GetSchemaId());
+        versions = context.FilterVisibleVersions(versions);
+        return versions.Where(version => !version.Deleted || context.GetQueryFlag("deleted"))
             .OrderBy(version => version.Subject, StringComparer.Ordinal)
             .ThenBy(version => version.Version);
     }
@@ -155,38 +155,38 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
     /// Serves known ids from memory, because the schema of an id never changes. For an unknown id it catches up with the topic: another registry may
     /// have assigned it, and clients treat "not found" as final. It does the same if the id's context is not certain.
     /// </summary>
-    private async ValueTask<(RegistryState State, SchemaVersion Version)> ReadAsync(HttpContext context)
+    private async ValueTask<(RegistryState State, SchemaVersion Version)> ReadVersionByIdAsync(HttpContext context)
     {
         var state = log.State;
-        var id = IdOf(context, state);
-        if (!state.ById.ContainsKey(id) || context.IsIdContextOpen(state, log.Options))
+        var id = ResolveContextId(context, state);
+        if (!state.ById.ContainsKey(id) || context.CanIdContextChange(state, log.Options))
         {
-            state = await log.ReadWithAsync(id, context.RequestAborted);
-            id = IdOf(context, state);
+            state = await log.ReadStateWithSchemaAsync(id, context.RequestAborted);
+            id = ResolveContextId(context, state);
         }
 
         var versions = state.ById.GetValueOrDefault(id) ?? throw RegistryErrors.SchemaNotFound(id.Id);
-        var version = Choose(context, state, id, context.Seen(versions));
-        return (state, reader.ReadAs(state, version, context.Query("format")));
+        var version = ChooseVersion(context, state, id, context.FilterVisibleVersions(versions));
+        return (state, reader.ReadAs(state, version, context.GetQueryValue("format")));
     }
 
     /// <summary>The version under the subject in the query, or else the first.</summary>
-    private static SchemaVersion Choose(HttpContext context, RegistryState state, ContextId id, ImmutableList<SchemaVersion> versions)
+    private static SchemaVersion ChooseVersion(HttpContext context, RegistryState state, ContextId id, ImmutableList<SchemaVersion> versions)
     {
-        if (context.Query("subject") is not { } name)
+        if (context.GetQueryValue("subject") is not { } name)
         {
             return versions[0];
         }
 
-        var subject = state.Resolve(SubjectName.Qualify(context.PathValue("context"), name));
+        var subject = state.ResolveAlias(SubjectName.Qualify(context.PathValue("context"), name));
         var match = versions.Find(
             version => version.Subject == subject || version.Subject == $":{id.Context}:{subject}");
         return match ?? versions[0];
     }
 
-    private ContextId IdOf(HttpContext context, RegistryState state) => new(context.IdContext(state, log.Options), context.Id());
+    private ContextId ResolveContextId(HttpContext context, RegistryState state) => new(context.ResolveIdContext(state, log.Options), context.GetSchemaId());
 
-    private static Guid GuidOf(HttpContext context)
+    private static Guid ParseGuid(HttpContext context)
     {
         if (!Guid.TryParse(context.PathValue("guid"), out var guid))
         {

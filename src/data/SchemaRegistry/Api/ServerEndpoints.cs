@@ -19,7 +19,7 @@ internal sealed class ServerEndpoints(RegistryLog log)
         routes.Get("/associations/subjects/{subject}", WriteNoAssociationsAsync);
         routes.Get("/associations/resources/{resource}", WriteNoAssociationsAsync);
         routes.Get("/associations/resources/{namespace}/{resource}", WriteNoAssociationsAsync);
-        routes.Get("/v1/metadata/id", GetIdAsync);
+        routes.Get("/v1/metadata/id", GetClusterIdsAsync);
         routes.Get("/v1/metadata/deployment", context => context.WriteJsonAsync(new DeploymentResponse([]), RegistryJson.Relaxed.DeploymentResponse));
         routes.Get("/v1/metadata/version", GetServerVersionAsync);
     }
@@ -34,14 +34,14 @@ internal sealed class ServerEndpoints(RegistryLog log)
     private async Task ListContextsAsync(HttpContext context)
     {
         var state = await log.ReadAsync(context.RequestAborted);
-        var prefix = context.Query("contextPrefix") ?? "";
+        var prefix = context.GetQueryValue("contextPrefix") ?? "";
         var contexts = state.Subjects.Keys.Where(context.MaySee)
             .Select(SubjectName.ContextOf)
             .Append(SubjectName.DefaultContext)
             .Distinct()
             .Where(name => name.StartsWith(prefix, StringComparison.Ordinal))
             .Order(StringComparer.Ordinal);
-        await context.WriteJsonAsync(context.Page(contexts), RegistryJson.Relaxed.IReadOnlyListString);
+        await context.WriteJsonAsync(context.SelectPage(contexts), RegistryJson.Relaxed.IReadOnlyListString);
     }
 
     /// <summary>Only checks that the context is empty, because a context exists only through its subjects. Its ids are not reused.</summary>
@@ -60,7 +60,7 @@ internal sealed class ServerEndpoints(RegistryLog log)
 
     private static Task WriteNoAssociationsAsync(HttpContext context) => context.WriteJsonAsync([], RegistryJson.Relaxed.IReadOnlyListString);
 
-    private async Task GetIdAsync(HttpContext context)
+    private async Task GetClusterIdsAsync(HttpContext context)
     {
         var clusters = new Dictionary<string, string>
         {

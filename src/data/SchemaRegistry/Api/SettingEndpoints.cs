@@ -24,47 +24,47 @@ internal sealed class SettingEndpoints(RegistryLog log)
     private async Task GetConfigAsync(HttpContext context)
     {
         var state = await log.ReadAsync(context.RequestAborted);
-        var level = context.Level(Operation.Describe);
+        var level = context.GetAuthorizedLevel(Operation.Describe);
         SubjectConfig config;
-        if (level is null or SubjectName.AllContexts || context.Flag("defaultToGlobal"))
+        if (level is null or SubjectName.AllContexts || context.GetQueryFlag("defaultToGlobal"))
         {
-            config = Levels.ConfigOf(state, level);
+            config = Levels.GetEffectiveConfig(state, level);
         }
         else
         {
             config = state.Configs.GetValueOrDefault(level) ?? throw RegistryErrors.NoSubjectConfig(level);
         }
 
-        await WriteAsync(context, config);
+        await WriteConfigAsync(context, config);
     }
 
     private async Task SetConfigAsync(HttpContext context)
     {
         var request = await context.ReadRequestAsync(RegistryJson.Relaxed.JsonElement);
-        var level = ValidLevel(context);
+        var level = GetLevelToAlter(context);
         var stored = await log.WriteAsync(
             state => SettingChanges.SetConfig(state, level, request), context.RequestAborted);
         var config = SettingChanges.AsRequest(stored);
-        ChangeLog.Configured(log.Logger, NameOf(level), config.ToJsonString());
+        ChangeLog.Configured(log.Logger, DescribeLevel(level), config.ToJsonString());
         await context.WriteJsonAsync(config, RegistryJson.Relaxed.JsonObject);
     }
 
     private async Task DeleteConfigAsync(HttpContext context)
     {
-        var level = context.Level(Operation.Alter);
+        var level = context.GetAuthorizedLevel(Operation.Alter);
         var config = await log.WriteAsync(state => SettingChanges.DeleteConfig(state, level), context.RequestAborted);
-        ChangeLog.Configured(log.Logger, NameOf(level), "none of its own");
-        await WriteAsync(context, config);
+        ChangeLog.Configured(log.Logger, DescribeLevel(level), "none of its own");
+        await WriteConfigAsync(context, config);
     }
 
     private async Task GetModeAsync(HttpContext context)
     {
         var state = await log.ReadAsync(context.RequestAborted);
-        var level = context.Level(Operation.Describe);
+        var level = context.GetAuthorizedLevel(Operation.Describe);
         string mode;
-        if (level is null or SubjectName.AllContexts || context.Flag("defaultToGlobal"))
+        if (level is null or SubjectName.AllContexts || context.GetQueryFlag("defaultToGlobal"))
         {
-            mode = Levels.ModeOf(state, level);
+            mode = Levels.GetEffectiveMode(state, level);
         }
         else
         {
@@ -77,25 +77,25 @@ internal sealed class SettingEndpoints(RegistryLog log)
     private async Task SetModeAsync(HttpContext context)
     {
         var request = await context.ReadRequestAsync(RegistryJson.Relaxed.ModeBody);
-        var level = ValidLevel(context);
-        var force = context.Flag("force");
+        var level = GetLevelToAlter(context);
+        var force = context.GetQueryFlag("force");
         await log.WriteAsync(state => SettingChanges.SetMode(state, level, request.Mode, force), context.RequestAborted);
-        ChangeLog.ModeSet(log.Logger, NameOf(level), request.Mode!);
+        ChangeLog.ModeSet(log.Logger, DescribeLevel(level), request.Mode!);
         await context.WriteJsonAsync(request, RegistryJson.Relaxed.ModeBody);
     }
 
     private async Task DeleteModeAsync(HttpContext context)
     {
-        var level = context.Level(Operation.Alter);
-        var recursive = context.Flag("recursive");
+        var level = context.GetAuthorizedLevel(Operation.Alter);
+        var recursive = context.GetQueryFlag("recursive");
         var mode = await log.WriteAsync(state => SettingChanges.DeleteMode(state, level, recursive), context.RequestAborted);
-        ChangeLog.ModeSet(log.Logger, NameOf(level), "that of the next wider level");
+        ChangeLog.ModeSet(log.Logger, DescribeLevel(level), "that of the next wider level");
         await context.WriteJsonAsync(new ModeBody(mode), RegistryJson.Relaxed.ModeBody);
     }
 
-    private static string? ValidLevel(HttpContext context)
+    private static string? GetLevelToAlter(HttpContext context)
     {
-        var level = context.Level(Operation.Alter);
+        var level = context.GetAuthorizedLevel(Operation.Alter);
         if (level is not null && !SubjectName.IsValidLevel(level))
         {
             throw RegistryErrors.InvalidSubject(level);
@@ -104,9 +104,9 @@ internal sealed class SettingEndpoints(RegistryLog log)
         return level;
     }
 
-    private static string NameOf(string? level) => level ?? "the default context";
+    private static string DescribeLevel(string? level) => level ?? "the default context";
 
     /// <summary>Writes settings without their subject. The path already names it; only the record in the topic includes it.</summary>
-    private static Task WriteAsync(HttpContext context, SubjectConfig config) =>
+    private static Task WriteConfigAsync(HttpContext context, SubjectConfig config) =>
         context.WriteJsonAsync(config with { Subject = null }, RegistryJson.Relaxed.SubjectConfig);
 }

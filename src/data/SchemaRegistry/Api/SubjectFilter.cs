@@ -6,9 +6,9 @@ namespace Milena.SchemaRegistry.Api;
 /// <summary>The subjects that <c>subjectPrefix</c> asks for: <c>:*:orders</c> means those of every context whose names begin with "orders".</summary>
 internal static class SubjectFilter
 {
-    public static Func<string, bool> Of(HttpContext context)
+    public static Func<string, bool> FromRequest(HttpContext context)
     {
-        var prefix = context.Query("subjectPrefix");
+        var prefix = context.GetQueryValue("subjectPrefix");
         if (context.PathValue("context") is { } pathContext)
         {
             prefix = SubjectName.Qualify(pathContext, prefix ?? "");

@@ -13,17 +13,17 @@ namespace Milena.SchemaRegistry.Api;
 internal static class SubjectPermissions
 {
     /// <summary>The suffixes that Confluent's serializers append to a topic's name to form a subject.</summary>
-    private static readonly string[] Endings = ["-key", "-value"];
+    private static readonly string[] SubjectSuffixes = ["-key", "-value"];
 
     /// <param name="subject">A subject or a level of settings; null for the whole registry.</param>
-    public static Resource ResourceOf(string? subject)
+    public static Resource GetAclResource(string? subject)
     {
         if (subject is null || SubjectName.WithoutContext(subject) is not { Length: > 0 } name)
         {
             return Resource.Cluster;
         }
 
-        foreach (var suffix in Endings)
+        foreach (var suffix in SubjectSuffixes)
         {
             if (name.Length > suffix.Length && name.EndsWith(suffix, StringComparison.Ordinal))
             {
@@ -34,23 +34,23 @@ internal static class SubjectPermissions
         return Resource.Topic(name);
     }
 
-    /// <inheritdoc cref="ResourceOf" path="/param"/>
+    /// <inheritdoc cref="GetAclResource" path="/param"/>
     /// <exception cref="RejectedException">The client may not do that with it.</exception>
     public static void Require(this HttpContext context, Operation operation, string? subject)
     {
         if (context.Caller() is not null)
         {
-            context.Require(operation, ResourceOf(subject));
+            context.Require(operation, GetAclResource(subject));
         }
     }
 
     public static bool MaySee(this HttpContext context, string subject) => context.Caller() is not { } caller || caller.MaySee(subject);
 
-    public static bool MaySee(this HttpCaller caller, string subject) => caller.WouldAllow(Operation.Describe, ResourceOf(subject));
+    public static bool MaySee(this HttpCaller caller, string subject) => caller.WouldAllow(Operation.Describe, GetAclResource(subject));
 
     /// <summary>The versions with a schema that the client may see.</summary>
     /// <exception cref="RejectedException">The client may see none of them.</exception>
-    public static ImmutableList<SchemaVersion> Seen(this HttpContext context, ImmutableList<SchemaVersion> versions)
+    public static ImmutableList<SchemaVersion> FilterVisibleVersions(this HttpContext context, ImmutableList<SchemaVersion> versions)
     {
         if (context.Caller() is not { } caller)
         {
@@ -70,7 +70,7 @@ internal static class SubjectPermissions
 
     /// <summary>Checks that the client may see every referenced subject, because a schema reveals the schemas that it references.</summary>
     /// <exception cref="RejectedException">The request references a subject that the client may not see.</exception>
-    public static SchemaRequest WithSeenReferences(this HttpContext context, SchemaRequest request)
+    public static SchemaRequest AuthorizeReferences(this HttpContext context, SchemaRequest request)
     {
         // Skip null references here. They are refused later, when the schema is parsed.
         foreach (var reference in (request.References ?? []).OfType<SchemaReference>())

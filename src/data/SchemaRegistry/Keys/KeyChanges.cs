@@ -31,7 +31,7 @@ internal static class KeyChanges
 
     public static RejectedException Invalid(string what) => new(42271, $"Invalid or missing key info: {what}");
 
-    public static string AlgorithmOf(string? name)
+    public static string ParseAlgorithm(string? name)
     {
         if (string.IsNullOrEmpty(name))
         {
@@ -73,7 +73,7 @@ internal static class KeyChanges
         };
     }
 
-    public static WriteDecision<Kek> Create(KeyState state, Kek request, long nowMs)
+    public static WriteDecision<Kek> CreateKek(KeyState state, Kek request, long nowMs)
     {
         if (request.Name is not { } name || !IsValidKekName(name))
         {
@@ -98,28 +98,28 @@ internal static class KeyChanges
             var isSameKey = old.KmsType == kek.KmsType && old.KmsKeyId == kek.KmsKeyId;
             if (!isSameKey || old.Deleted == kek.Deleted)
             {
-                throw Exists(name);
+                throw CreateAlreadyExistsError(name);
             }
         }
 
-        return new(kek, [KeyState.RecordOf(kek)]);
+        return new(kek, [KeyState.ToRecord(kek)]);
     }
 
-    public static WriteDecision<Kek> Update(KeyState state, string name, Kek request)
+    public static WriteDecision<Kek> UpdateKek(KeyState state, string name, Kek request)
     {
         var old = FindKek(state, name, withDeleted: false);
         RequireUnshared(request);
         var kek = old with { KmsProps = request.KmsProps ?? old.KmsProps, Doc = request.Doc ?? old.Doc };
-        return new(kek, [KeyState.RecordOf(kek)]);
+        return new(kek, [KeyState.ToRecord(kek)]);
     }
 
-    public static WriteDecision<Dek> Create(KeyState state, Dek request, long nowMs)
+    public static WriteDecision<Dek> CreateDek(KeyState state, Dek request, long nowMs)
     {
         FindKek(state, request.KekName!, withDeleted: request.Deleted == true);
         var dek = request with
         {
             Version = request.Version ?? 1,
-            Algorithm = AlgorithmOf(request.Algorithm),
+            Algorithm = ParseAlgorithm(request.Algorithm),
             Ts = nowMs,
             Deleted = request.Deleted == true,
         };
@@ -132,21 +132,21 @@ internal static class KeyChanges
             var isSameKey = old.EncryptedKeyMaterial == dek.EncryptedKeyMaterial;
             if (!isSameKey || old.Deleted == dek.Deleted)
             {
-                throw Exists(dek.Subject!);
+                throw CreateAlreadyExistsError(dek.Subject!);
             }
         }
 
         return new(dek, [KeyState.RecordOf(dek)]);
     }
 
-    public static WriteDecision<int> Change(KeyState state, string name, KeyAction action)
+    public static WriteDecision<int> ChangeKek(KeyState state, string name, KeyAction action)
     {
         var kek = FindKek(state, name, withDeleted: true);
         var isBlockedByDeks = action switch
         {
             KeyAction.Undelete => false,
-            KeyAction.DeleteForGood => state.DeksOf(name).Any(),
-            _ => state.DeksOf(name).Any(dek => dek.Deleted != true),
+            KeyAction.DeleteForGood => state.GetDeks(name).Any(),
+            _ => state.GetDeks(name).Any(dek => dek.Deleted != true),
         };
         if (isBlockedByDeks)
         {
@@ -155,12 +155,12 @@ internal static class KeyChanges
 
         if (action != KeyAction.DeleteForGood)
         {
-            return new(1, [KeyState.RecordOf(kek with { Deleted = action == KeyAction.Delete })]);
+            return new(1, [KeyState.ToRecord(kek with { Deleted = action == KeyAction.Delete })]);
         }
 
         if (kek.Deleted != true)
         {
-            throw NotSoftDeleted(name);
+            throw CreateNotSoftDeletedError(name);
         }
 
         return new(1, [new(kek.Key, null)]);
@@ -168,7 +168,7 @@ internal static class KeyChanges
 
     /// <param name="isRepeated">Whether an earlier decision of this request may have been written in part, or whole.</param>
     /// <returns>The number of versions.</returns>
-    public static WriteDecision<int> Change(KeyState state, DekPath path, KeyAction action, bool isRepeated)
+    public static WriteDecision<int> ChangeDeks(KeyState state, DekPath path, KeyAction action, bool isRepeated)
     {
         var deks = FindDeks(state, path, withDeleted: true);
         if (deks.Count == 0 && !isRepeated)
@@ -188,7 +188,7 @@ internal static class KeyChanges
 
         if (!deks.All(dek => dek.Deleted == true))
         {
-            throw NotSoftDeleted(path.Subject);
+            throw CreateNotSoftDeletedError(path.Subject);
         }
 
         return new(deks.Count, [.. deks.Select(dek => new KeyValuePair<RecordKey, byte[]?>(dek.Key, null))]);
@@ -232,8 +232,8 @@ internal static class KeyChanges
         }
     }
 
-    private static RejectedException Exists(string name) => new(40971, $"There is a key '{name}' already. Choose another name.");
+    private static RejectedException CreateAlreadyExistsError(string name) => new(40971, $"There is a key '{name}' already. Choose another name.");
 
-    private static RejectedException NotSoftDeleted(string name) =>
+    private static RejectedException CreateNotSoftDeletedError(string name) =>
         new(40471, $"The key '{name}' is still live. Delete it without permanent=true first.");
 }

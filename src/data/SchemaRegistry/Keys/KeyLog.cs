@@ -27,7 +27,7 @@ internal sealed class KeyLog(RegistryLog schemas, RegistryOptions options) : IAs
     /// <summary>Never responds from memory, because another registry may have deleted a key.</summary>
     public async Task<KeyState> ReadAsync(CancellationToken cancellation)
     {
-        var log = await OpenAsync(cancellation);
+        var log = await GetOrOpenLogAsync(cancellation);
         var state = await log.ReadAsync(cancellation, neverFromMemory: true);
         return state.Keys;
     }
@@ -35,7 +35,7 @@ internal sealed class KeyLog(RegistryLog schemas, RegistryOptions options) : IAs
     /// <inheritdoc cref="RegistryLog.WriteAsync"/>
     public async Task<T> WriteAsync<T>(Func<KeyState, WriteDecision<T>> decide, CancellationToken cancellation, bool needsWrittenState = false)
     {
-        var log = await OpenAsync(cancellation);
+        var log = await GetOrOpenLogAsync(cancellation);
         return await log.WriteAsync(state => decide(state.Keys), cancellation, needsWrittenState);
     }
 
@@ -49,7 +49,7 @@ internal sealed class KeyLog(RegistryLog schemas, RegistryOptions options) : IAs
         return _log?.DisposeAsync() ?? ValueTask.CompletedTask;
     }
 
-    private async Task<RegistryLog> OpenAsync(CancellationToken cancellation)
+    private async Task<RegistryLog> GetOrOpenLogAsync(CancellationToken cancellation)
     {
         var client = await schemas.GetClientAsync(cancellation);
         lock (_lock)

@@ -39,29 +39,29 @@ internal sealed record KeyState
 
     public IEnumerable<RecordKey> All => Keks.Values.Select(kek => kek.Key).Concat(Deks.Values.SelectMany(deks => deks).Select(dek => dek.Key));
 
-    public static KeyValuePair<RecordKey, byte[]?> RecordOf(Kek kek) =>
+    public static KeyValuePair<RecordKey, byte[]?> ToRecord(Kek kek) =>
         new(kek.Key, JsonSerializer.SerializeToUtf8Bytes(kek, RegistryJson.Relaxed.Kek));
 
     public static KeyValuePair<RecordKey, byte[]?> RecordOf(Dek dek) =>
         new(dek.Key, JsonSerializer.SerializeToUtf8Bytes(dek, RegistryJson.Relaxed.Dek));
 
-    public IEnumerable<Dek> DeksOf(string kek) => Deks.Where(dek => dek.Key.Kek == kek).SelectMany(dek => dek.Value);
+    public IEnumerable<Dek> GetDeks(string kek) => Deks.Where(dek => dek.Key.Kek == kek).SelectMany(dek => dek.Value);
 
-    /// <inheritdoc cref="RegistryState.ValueOf"/>
-    public byte[]? ValueOf(RecordKey key)
+    /// <inheritdoc cref="RegistryState.SerializeValue"/>
+    public byte[]? SerializeValue(RecordKey key)
     {
         if (key.KeyType == RecordKey.Kek)
         {
             var kek = Keks.GetValueOrDefault(key.Subject ?? "");
-            return kek is null ? null : RecordOf(kek).Value;
+            return kek is null ? null : ToRecord(kek).Value;
         }
 
-        var dek = Deks.GetValueOrDefault(GroupOf(key))?.Find(candidate => candidate.Key == key);
+        var dek = Deks.GetValueOrDefault(ParseKekAndSubject(key))?.Find(candidate => candidate.Key == key);
         return dek is null ? null : RecordOf(dek).Value;
     }
 
-    /// <inheritdoc cref="RegistryState.After"/>
-    public KeyState After(RecordKey key, byte[]? value) =>
+    /// <inheritdoc cref="RegistryState.ApplyRecord"/>
+    public KeyState ApplyRecord(RecordKey key, byte[]? value) =>
         key.KeyType == RecordKey.Kek ? ApplyKekRecord(key, value) : ApplyDekRecord(key, value);
 
     private KeyState ApplyKekRecord(RecordKey key, byte[]? value)
@@ -75,7 +75,7 @@ internal sealed record KeyState
         var kek = JsonSerializer.Deserialize(value, RegistryJson.Relaxed.Kek);
         if (kek is null || kek.Key != key)
         {
-            throw Mismatch();
+            throw CreateKeyMismatchError();
         }
 
         return this with { Keks = Keks.SetItem(name, kek) };
@@ -83,14 +83,14 @@ internal sealed record KeyState
 
     private KeyState ApplyDekRecord(RecordKey key, byte[]? value)
     {
-        var group = GroupOf(key);
+        var group = ParseKekAndSubject(key);
         var deks = Deks.GetValueOrDefault(group, []).RemoveAll(candidate => candidate.Key == key);
         if (value is not null)
         {
             var dek = JsonSerializer.Deserialize(value, RegistryJson.Relaxed.Dek);
             if (dek?.Version is null || dek.Key != key)
             {
-                throw Mismatch();
+                throw CreateKeyMismatchError();
             }
 
             deks = deks.Add(dek);
@@ -99,8 +99,8 @@ internal sealed record KeyState
         return this with { Deks = deks.IsEmpty ? Deks.Remove(group) : Deks.SetItem(group, deks) };
     }
 
-    private static JsonException Mismatch() => new("It is another encryption key than the record's key names.");
+    private static JsonException CreateKeyMismatchError() => new("It is another encryption key than the record's key names.");
 
-    private static (string Kek, string Subject) GroupOf(RecordKey key) =>
+    private static (string Kek, string Subject) ParseKekAndSubject(RecordKey key) =>
         key.Subject?.Split('/', KeyParts) is [_, _, var kek, var subject] ? (kek, subject) : ("", "");
 }

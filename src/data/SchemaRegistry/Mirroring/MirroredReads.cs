@@ -11,7 +11,7 @@ internal static partial class MirroredReads
 
     /// <summary>The newest state, which has the schema if any registry has. Clients take "not found" as final.</summary>
     /// <exception cref="RejectedException">The schema is not here, and a source does not respond.</exception>
-    public static Task<RegistryState> ReadWithAsync(this RegistryLog log, ContextId id, CancellationToken cancellation)
+    public static Task<RegistryState> ReadStateWithSchemaAsync(this RegistryLog log, ContextId id, CancellationToken cancellation)
     {
         var path = $"schemas/ids/{id.Id}";
         if (id.Context != SubjectName.DefaultContext)
@@ -19,12 +19,12 @@ internal static partial class MirroredReads
             path += "?subject=" + Uri.EscapeDataString($":{id.Context}:");
         }
 
-        return log.ReadWithAsync(state => state.ById.ContainsKey(id), path, cancellation);
+        return log.ReadStateWithSchemaAsync(state => state.ById.ContainsKey(id), path, cancellation);
     }
 
-    /// <inheritdoc cref="ReadWithAsync(RegistryLog, ContextId, CancellationToken)"/>
+    /// <inheritdoc cref="ReadStateWithSchemaAsync(RegistryLog, ContextId, CancellationToken)"/>
     public static Task<RegistryState> ReadWithAsync(this RegistryLog log, Guid guid, CancellationToken cancellation) =>
-        log.ReadWithAsync(state => state.IdOf(guid) is not null, $"schemas/guids/{guid}", cancellation);
+        log.ReadStateWithSchemaAsync(state => state.FindId(guid) is not null, $"schemas/guids/{guid}", cancellation);
 
     /// <summary>Registers a schema. A new one is looked for at the sources first, so that it keeps the id and version that it has there.</summary>
     /// <remarks>The registration proceeds if a source does not respond, because the new id cannot collide with the source's ids.</remarks>
@@ -33,7 +33,7 @@ internal static partial class MirroredReads
     {
         if (log.Options.Mirrors() is { Count: > 0 } mirrors && IsNew(await log.ReadAsync(cancellation)))
         {
-            var failure = await FetchAsync(mirrors, path: null, cancellation);
+            var failure = await FetchFromSourcesAsync(mirrors, path: null, cancellation);
             if (failure is not null)
             {
                 RegistersAlone(log.Logger, failure);
@@ -56,7 +56,7 @@ internal static partial class MirroredReads
         }
     }
 
-    private static async Task<RegistryState> ReadWithAsync(
+    private static async Task<RegistryState> ReadStateWithSchemaAsync(
         this RegistryLog log, Func<RegistryState, bool> hasSchema, string path, CancellationToken cancellation)
     {
         var state = await log.ReadAsync(cancellation, neverFromMemory: true);
@@ -65,7 +65,7 @@ internal static partial class MirroredReads
             return state;
         }
 
-        var failure = await FetchAsync(mirrors, path, cancellation);
+        var failure = await FetchFromSourcesAsync(mirrors, path, cancellation);
         state = log.State;
         if (!hasSchema(state) && failure is not null)
         {
@@ -76,7 +76,7 @@ internal static partial class MirroredReads
     }
 
     /// <returns>Why a source could not be asked; null if all have responded.</returns>
-    private static async Task<string?> FetchAsync(IReadOnlyList<RegistryMirror> mirrors, string? path, CancellationToken cancellation)
+    private static async Task<string?> FetchFromSourcesAsync(IReadOnlyList<RegistryMirror> mirrors, string? path, CancellationToken cancellation)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(Timeout);

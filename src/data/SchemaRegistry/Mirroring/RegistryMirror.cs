@@ -26,10 +26,10 @@ public sealed class RegistryMirror
     private readonly KeyLog _keys;
     private readonly SchemaReader _reader;
     private readonly RemoteRegistry _source;
-    private readonly SharedCall<bool> _fetching;
+    private readonly SharedCall<bool> _sharedFetch;
 
     /// <summary>The subjects at the source that are known not to be left in the import mode.</summary>
-    private readonly HashSet<string> _settled = [];
+    private readonly HashSet<string> _subjectsOutOfImportMode = [];
 
     /// <param name="source">Its base address is the other registry's, and ends with a slash. The caller disposes it.</param>
     public RegistryMirror(LocalRegistry registry, HttpClient source)
@@ -38,10 +38,10 @@ public sealed class RegistryMirror
         _keys = registry.Keys;
         _reader = registry.Reader;
         _source = new RemoteRegistry(source);
-        _fetching = new(async () =>
+        _sharedFetch = new(async () =>
         {
             var (versions, _) = await _source.ReadAsync(CancellationToken.None);
-            await TakeAsync(versions, follows: _ => false, CancellationToken.None);
+            await CopyVersionsFromSourceAsync(versions, follows: _ => false, CancellationToken.None);
             return true;
         });
     }
@@ -53,7 +53,7 @@ public sealed class RegistryMirror
     public async Task<IReadOnlyList<SchemaNote>> CopyAsync(Func<string, bool> follows, Func<string, bool>? returns, CancellationToken cancellation)
     {
         var (versions, aliases) = await _source.ReadAsync(cancellation);
-        var copy = await TakeAsync(versions, follows, cancellation);
+        var copy = await CopyVersionsFromSourceAsync(versions, follows, cancellation);
         var notes = new List<SchemaNote>();
         foreach (var (version, reason) in copy.Refused)
         {
@@ -63,7 +63,7 @@ public sealed class RegistryMirror
 
         if (returns is not null)
         {
-            notes.AddRange(await ReturnAsync(versions, returns, cancellation));
+            notes.AddRange(await CopyVersionsBackToSourceAsync(versions, returns, cancellation));
         }
 
         foreach (var (version, number) in copy.Moved)
@@ -73,9 +73,9 @@ public sealed class RegistryMirror
             notes.Add(new SchemaNote(version.Subject, text));
         }
 
-        notes.AddRange(await TakeSettingsAsync(versions, aliases, follows, cancellation));
+        notes.AddRange(await CopySettingsFromSourceAsync(versions, aliases, follows, cancellation));
         notes.AddRange(await FindMissingKeysAsync(versions, follows, cancellation));
-        notes.AddRange(Foresee(versions));
+        notes.AddRange(FindPotentialIdConflicts(versions));
         return notes;
     }
 
@@ -116,22 +116,22 @@ public sealed class RegistryMirror
     {
         if (path is null || await _source.FindAsync(path, cancellation) is not null)
         {
-            await _fetching.JoinAsync().WaitAsync(cancellation);
+            await _sharedFetch.JoinAsync().WaitAsync(cancellation);
         }
     }
 
-    private async Task<VersionCopy> TakeAsync(IReadOnlyList<SchemaVersion> versions, Func<string, bool> follows, CancellationToken cancellation)
+    private async Task<VersionCopy> CopyVersionsFromSourceAsync(IReadOnlyList<SchemaVersion> versions, Func<string, bool> follows, CancellationToken cancellation)
     {
         await _log.ReadAsync(cancellation, neverFromMemory: true);
         var copy = new VersionCopy(versions, async version =>
         {
-            if (Decide(_log.State, version, follows) is { Records.Count: 0 } decision)
+            if (DecideVersionCopy(_log.State, version, follows) is { Records.Count: 0 } decision)
             {
                 return decision.Result;
             }
 
             version = version with { Deleted = version.Deleted && !await _source.IsLiveAsync(version, cancellation) };
-            return await _log.WriteAsync(state => Decide(state, version, follows), cancellation);
+            return await _log.WriteAsync(state => DecideVersionCopy(state, version, follows), cancellation);
         });
         await copy.RunAsync(_ => true);
         return copy;
@@ -139,12 +139,12 @@ public sealed class RegistryMirror
 
     /// <returns>The number that the version has here.</returns>
     /// <exception cref="RejectedException">Its id means another schema here.</exception>
-    private WriteDecision<int> Decide(RegistryState state, SchemaVersion version, Func<string, bool> follows)
+    private WriteDecision<int> DecideVersionCopy(RegistryState state, SchemaVersion version, Func<string, bool> follows)
     {
         if (state.ById.GetValueOrDefault(new ContextId(SubjectName.ContextOf(version.Subject), version.Id)) is [var localVersion, ..])
         {
             // All versions with the same id must have the same schema text.
-            if (!IsSame(state, version, localVersion))
+            if (!IsSameSchema(state, version, localVersion))
             {
                 throw RegistryErrors.NotPermitted(
                     $"Here that id means another schema, version {localVersion.Version} of {localVersion.Subject}, with which records of the source would be "
@@ -155,7 +155,7 @@ public sealed class RegistryMirror
         }
 
         var localVersions = state.VersionsOf(version.Subject);
-        var (number, isAlreadyCopied) = VersionCopy.Place(version, [.. localVersions.Values]);
+        var (number, isAlreadyCopied) = VersionCopy.ChooseVersionNumber(version, [.. localVersions.Values]);
         if (!isAlreadyCopied)
         {
             return CreateVersionWrite(version with { Version = number });
@@ -173,7 +173,7 @@ public sealed class RegistryMirror
     private static WriteDecision<int> CreateVersionWrite(SchemaVersion version) =>
         new(version.Version, [new(RecordKey.Of(version.Key), RegistryState.ToBytes(version))]);
 
-    private bool IsSame(RegistryState state, SchemaVersion left, SchemaVersion right)
+    private bool IsSameSchema(RegistryState state, SchemaVersion left, SchemaVersion right)
     {
         if (left.Type != right.Type
             || !GetReferencedIds(left).SequenceEqual(GetReferencedIds(right))
@@ -194,7 +194,7 @@ public sealed class RegistryMirror
             .Select(reference => (reference.Name, state.VersionsOf(reference.Subject).GetValueOrDefault(reference.Version)?.Id));
     }
 
-    private async Task<List<SchemaNote>> ReturnAsync(
+    private async Task<List<SchemaNote>> CopyVersionsBackToSourceAsync(
         IReadOnlyList<SchemaVersion> versions, Func<string, bool> returns, CancellationToken cancellation)
     {
         var sourceSubjects = versions
@@ -204,10 +204,10 @@ public sealed class RegistryMirror
         foreach (var (subject, sourceVersions) in sourceSubjects)
         {
             // An interrupted import may have left the subject in the import mode.
-            if (returns(subject) && !_settled.Contains(subject) && sourceVersions.Exists(HasLocalId))
+            if (returns(subject) && !_subjectsOutOfImportMode.Contains(subject) && sourceVersions.Exists(HasLocalId))
             {
                 await _source.EndImportAsync(subject, cancellation);
-                _settled.Add(subject);
+                _subjectsOutOfImportMode.Add(subject);
             }
         }
 
@@ -239,8 +239,8 @@ public sealed class RegistryMirror
             return existing.Version;
         }
 
-        version = version with { Version = VersionCopy.Place(version, sourceVersions).Number };
-        _settled.Remove(version.Subject);
+        version = version with { Version = VersionCopy.ChooseVersionNumber(version, sourceVersions).Number };
+        _subjectsOutOfImportMode.Remove(version.Subject);
         try
         {
             await _source.ImportAsync(version, cancellation);
@@ -259,7 +259,7 @@ public sealed class RegistryMirror
     private static ContextId GetContextId(SchemaVersion version) =>
         new(SubjectName.ContextOf(version.Subject), version.Id);
 
-    private async Task<List<SchemaNote>> TakeSettingsAsync(
+    private async Task<List<SchemaNote>> CopySettingsFromSourceAsync(
         IReadOnlyList<SchemaVersion> versions, IReadOnlyList<string> aliases, Func<string, bool> follows, CancellationToken cancellation)
     {
         var notes = new List<SchemaNote>();
@@ -327,13 +327,13 @@ public sealed class RegistryMirror
             state with { Configs = state.Configs.Remove(level), Modes = state.Modes.Clear() },
             subject,
             JsonSerializer.SerializeToElement(request, RegistryJson.Relaxed.JsonObject));
-        var before = isWidest ? Levels.ConfigOf(state, subject) : localConfig;
+        var before = isWidest ? Levels.GetEffectiveConfig(state, subject) : localConfig;
         var isSame = before is not null && JsonNode.DeepEquals(SettingChanges.AsRequest(before), SettingChanges.AsRequest(change.Result));
         return new(true, isSame ? [] : change.Records);
     }
 
     /// <summary>Names the lowest id of each context that may become a conflict.</summary>
-    private IEnumerable<SchemaNote> Foresee(IReadOnlyList<SchemaVersion> versions)
+    private IEnumerable<SchemaNote> FindPotentialIdConflicts(IReadOnlyList<SchemaVersion> versions)
     {
         var highestSourceIds = versions.GroupBy(version => SubjectName.ContextOf(version.Subject))
             .ToDictionary(group => group.Key, group => group.Max(version => version.Id));

@@ -15,21 +15,21 @@ internal sealed class RemoteRegistry(HttpClient http)
 {
     /// <summary>The most that Confluent's registry lists at once, unless it is set otherwise.</summary>
     private const int PageSize = 1000;
-    private const int MaxRequests = 8;
+    private const int MaxParallelRequests = 8;
 
     /// <summary>All versions of all contexts, including soft-deleted ones.</summary>
     /// <returns>Also the subjects that are aliases, if the registry lists them.</returns>
     public async Task<(IReadOnlyList<SchemaVersion> Versions, IReadOnlyList<string> Aliases)> ReadAsync(CancellationToken cancellation)
     {
         // In this order, so that a version that is registered between the two lists does not look deleted.
-        if (await ListAsync("schemas?deleted=true&aliases=true", cancellation) is not { } all
-            || await ListAsync("schemas?deleted=false", cancellation) is not { } live)
+        if (await ListInAllContextsAsync("schemas?deleted=true&aliases=true", cancellation) is not { } all
+            || await ListInAllContextsAsync("schemas?deleted=false", cancellation) is not { } live)
         {
             return (await ReadBySubjectAsync(cancellation), []);
         }
 
-        var liveKeys = live.Select(node => VersionOf(node).Key).ToHashSet();
-        var versions = all.Select(VersionOf)
+        var liveKeys = live.Select(node => ParseVersion(node).Key).ToHashSet();
+        var versions = all.Select(ParseVersion)
             .DistinctBy(version => version.Key)
             .Select(version => version with { Deleted = !liveKeys.Contains(version.Key) });
         var aliases = all.SelectMany(node => node["aliases"] as JsonArray ?? [])
@@ -40,18 +40,18 @@ internal sealed class RemoteRegistry(HttpClient http)
 
     /// <summary>Asks for one version, because a list of several pages may leave it out when an earlier one is deleted meanwhile.</summary>
     public async Task<bool> IsLiveAsync(SchemaVersion version, CancellationToken cancellation) =>
-        (await VersionsAsync(version.Subject, withDeleted: false, cancellation)).Contains(version.Version);
+        (await ListVersionNumbersAsync(version.Subject, withDeleted: false, cancellation)).Contains(version.Version);
 
     /// <param name="levels">Subjects and contexts; the empty string is the default context.</param>
     /// <returns>Null for a level without settings of its own.</returns>
     public async Task<IReadOnlyDictionary<string, JsonNode?>> ReadSettingsAsync(IEnumerable<string> levels, CancellationToken cancellation)
     {
         var settings = new ConcurrentDictionary<string, JsonNode?>();
-        await ForEachAsync(
+        await RequestInParallelAsync(
             levels,
             async (level, stop) =>
             {
-                var path = level is "" ? "config" : $"config/{Encode(level)}";
+                var path = level is "" ? "config" : $"config/{UrlEncode(level)}";
                 settings[level] = await FindAsync(path, stop);
             },
             cancellation);
@@ -66,7 +66,7 @@ internal sealed class RemoteRegistry(HttpClient http)
         var kekNames = await ReadPagesAsync($"{Keks}?deleted=false", cancellation) ?? [];
         foreach (var kek in kekNames.Select(name => (string)name!))
         {
-            var subjects = await ReadPagesAsync($"{Keks}/{Encode(kek)}/deks?deleted=false", cancellation) ?? [];
+            var subjects = await ReadPagesAsync($"{Keks}/{UrlEncode(kek)}/deks?deleted=false", cancellation) ?? [];
             keys.AddRange(subjects.Select(subject => (kek, (string)subject!)));
         }
 
@@ -76,8 +76,8 @@ internal sealed class RemoteRegistry(HttpClient http)
     /// <summary>Registers a schema with its id and version. The subject is in the import mode meanwhile.</summary>
     public async Task ImportAsync(SchemaVersion version, CancellationToken cancellation)
     {
-        var subject = Encode(version.Subject);
-        var modePath = $"mode/{Encode(version.Subject)}";
+        var subject = UrlEncode(version.Subject);
+        var modePath = $"mode/{UrlEncode(version.Subject)}";
         var effectiveMode = await ReadModeAsync($"{modePath}?defaultToGlobal=true", cancellation);
         if (effectiveMode is Levels.ReadOnly or Levels.ReadOnlyOverride)
         {
@@ -119,7 +119,7 @@ internal sealed class RemoteRegistry(HttpClient http)
     /// <summary>Ends the import mode that an interrupted <see cref="ImportAsync"/> has left.</summary>
     public async Task EndImportAsync(string subject, CancellationToken cancellation)
     {
-        var modePath = $"mode/{Encode(subject)}";
+        var modePath = $"mode/{UrlEncode(subject)}";
         if (await ReadModeAsync(modePath, cancellation) == Levels.Import)
         {
             await SendAsync(HttpMethod.Delete, modePath, null, cancellation);
@@ -148,20 +148,20 @@ internal sealed class RemoteRegistry(HttpClient http)
     /// <summary>Reads subject by subject, for registries without the route <c>/schemas</c>.</summary>
     private async Task<IReadOnlyList<SchemaVersion>> ReadBySubjectAsync(CancellationToken cancellation)
     {
-        var subjects = await ListAsync("subjects?deleted=true", cancellation)
+        var subjects = await ListInAllContextsAsync("subjects?deleted=true", cancellation)
             ?? throw new HttpRequestException($"There is no schema registry at {http.BaseAddress}.");
         var versions = new ConcurrentQueue<SchemaVersion>();
-        await ForEachAsync(
+        await RequestInParallelAsync(
             subjects.Select(subject => (string)subject!),
             async (subject, stop) =>
             {
-                var all = await VersionsAsync(subject, withDeleted: true, stop);
-                var live = await VersionsAsync(subject, withDeleted: false, stop);
+                var all = await ListVersionNumbersAsync(subject, withDeleted: true, stop);
+                var live = await ListVersionNumbersAsync(subject, withDeleted: false, stop);
                 foreach (var number in all)
                 {
-                    if (await FindAsync($"subjects/{Encode(subject)}/versions/{number}?deleted=true", stop) is { } version)
+                    if (await FindAsync($"subjects/{UrlEncode(subject)}/versions/{number}?deleted=true", stop) is { } version)
                     {
-                        versions.Enqueue(VersionOf(version) with { Subject = SubjectName.Qualify(null, subject), Deleted = !live.Contains(number) });
+                        versions.Enqueue(ParseVersion(version) with { Subject = SubjectName.Qualify(null, subject), Deleted = !live.Contains(number) });
                     }
                 }
             },
@@ -169,10 +169,10 @@ internal sealed class RemoteRegistry(HttpClient http)
         return [.. versions];
     }
 
-    private async Task<List<int>> VersionsAsync(string subject, bool withDeleted, CancellationToken cancellation)
+    private async Task<List<int>> ListVersionNumbersAsync(string subject, bool withDeleted, CancellationToken cancellation)
     {
         var query = withDeleted ? "?deleted=true" : "";
-        var response = await FindAsync($"subjects/{Encode(subject)}/versions{query}", cancellation);
+        var response = await FindAsync($"subjects/{UrlEncode(subject)}/versions{query}", cancellation);
         if (response is not JsonArray numbers)
         {
             return [];
@@ -182,9 +182,9 @@ internal sealed class RemoteRegistry(HttpClient http)
     }
 
     /// <summary>Lists across all contexts, or else without the wildcard: a registry without contexts treats it as a literal prefix, and lists nothing.</summary>
-    private async Task<List<JsonNode>?> ListAsync(string path, CancellationToken cancellation)
+    private async Task<List<JsonNode>?> ListInAllContextsAsync(string path, CancellationToken cancellation)
     {
-        var all = await ReadPagesAsync($"{path}&subjectPrefix={Encode(SubjectName.AnyContext)}", cancellation);
+        var all = await ReadPagesAsync($"{path}&subjectPrefix={UrlEncode(SubjectName.AnyContext)}", cancellation);
         return all is [] ? await ReadPagesAsync(path, cancellation) : all;
     }
 
@@ -222,7 +222,7 @@ internal sealed class RemoteRegistry(HttpClient http)
         try
         {
             using var response = await http.SendAsync(request, cancellation);
-            var json = Parse(await response.Content.ReadAsStringAsync(cancellation));
+            var json = TryParseJson(await response.Content.ReadAsStringAsync(cancellation));
             if (!response.IsSuccessStatusCode)
             {
                 throw new HttpRequestException(
@@ -239,7 +239,7 @@ internal sealed class RemoteRegistry(HttpClient http)
         }
     }
 
-    private static JsonNode? Parse(string text)
+    private static JsonNode? TryParseJson(string text)
     {
         try
         {
@@ -251,7 +251,7 @@ internal sealed class RemoteRegistry(HttpClient http)
         }
     }
 
-    private static SchemaVersion VersionOf(JsonNode json)
+    private static SchemaVersion ParseVersion(JsonNode json)
     {
         var response = json.Deserialize(RegistryJson.Relaxed.SchemaResponse);
         if (response is not { Subject: { } subject, Version: { } version, Id: { } id, Schema: { } text })
@@ -275,8 +275,8 @@ internal sealed class RemoteRegistry(HttpClient http)
             Deleted: false);
     }
 
-    private static Task ForEachAsync(IEnumerable<string> names, Func<string, CancellationToken, ValueTask> request, CancellationToken cancellation) =>
-        Parallel.ForEachAsync(names, new ParallelOptions { MaxDegreeOfParallelism = MaxRequests, CancellationToken = cancellation }, request);
+    private static Task RequestInParallelAsync(IEnumerable<string> names, Func<string, CancellationToken, ValueTask> request, CancellationToken cancellation) =>
+        Parallel.ForEachAsync(names, new ParallelOptions { MaxDegreeOfParallelism = MaxParallelRequests, CancellationToken = cancellation }, request);
 
-    private static string Encode(string text) => Uri.EscapeDataString(text);
+    private static string UrlEncode(string text) => Uri.EscapeDataString(text);
 }

@@ -8,16 +8,16 @@ namespace Milena.SchemaRegistry.Mirroring;
 /// <param name="put">Stores a version, and returns the number that it has in the other registry. Throws a rejection if that cannot be.</param>
 internal sealed class VersionCopy(IEnumerable<SchemaVersion> all, Func<SchemaVersion, Task<int>> put)
 {
-    private readonly Dictionary<SubjectVersion, SchemaVersion> _all = all.ToDictionary(version => version.Key);
+    private readonly Dictionary<SubjectVersion, SchemaVersion> _versions = all.ToDictionary(version => version.Key);
 
     /// <summary>The number of each version in the other registry; null if it was refused, or is being copied.</summary>
-    private readonly Dictionary<SubjectVersion, int?> _numbers = [];
+    private readonly Dictionary<SubjectVersion, int?> _targetNumbers = [];
 
     public List<(SchemaVersion Version, string Reason)> Refused { get; } = [];
 
     /// <summary>The versions that have another number in the other registry.</summary>
     public IEnumerable<(SubjectVersion Version, int Number)> Moved =>
-        _numbers
+        _targetNumbers
             .Where(pair => pair.Value is { } number && number != pair.Key.Version)
             .Select(pair => (pair.Key, pair.Value!.Value));
 
@@ -25,7 +25,7 @@ internal sealed class VersionCopy(IEnumerable<SchemaVersion> all, Func<SchemaVer
     /// The number for a version among those of its subject in another registry. Records need the id, so a version whose number belongs to another
     /// schema there takes the next free one.
     /// </summary>
-    public static (int Number, bool IsThere) Place(SchemaVersion version, IReadOnlyCollection<SchemaVersion> others)
+    public static (int Number, bool IsThere) ChooseVersionNumber(SchemaVersion version, IReadOnlyCollection<SchemaVersion> others)
     {
         var sameNumber = others.FirstOrDefault(other => other.Version == version.Version);
         if (sameNumber?.Id == version.Id)
@@ -50,25 +50,25 @@ internal sealed class VersionCopy(IEnumerable<SchemaVersion> all, Func<SchemaVer
 
     public async Task RunAsync(Func<SchemaVersion, bool> wanted)
     {
-        foreach (var version in _all.Values.Where(wanted).OrderBy(version => version.Version).ThenBy(version => version.Id))
+        foreach (var version in _versions.Values.Where(wanted).OrderBy(version => version.Version).ThenBy(version => version.Id))
         {
-            await CopyAsync(version);
+            await CopyWithReferencesAsync(version);
         }
     }
 
-    private async Task<int?> CopyAsync(SchemaVersion version)
+    private async Task<int?> CopyWithReferencesAsync(SchemaVersion version)
     {
-        if (!_numbers.TryAdd(version.Key, null))
+        if (!_targetNumbers.TryAdd(version.Key, null))
         {
-            return _numbers[version.Key];
+            return _targetNumbers[version.Key];
         }
 
         var references = new List<SchemaReference>();
         foreach (var reference in version.References ?? [])
         {
-            var subject = SubjectName.FromWithin(version.Subject, reference.Subject);
+            var subject = SubjectName.ResolveRelativeTo(version.Subject, reference.Subject);
             var target = FindReferencedVersion(subject, reference.Version);
-            var targetNumber = target is null ? null : await CopyAsync(target);
+            var targetNumber = target is null ? null : await CopyWithReferencesAsync(target);
             if (targetNumber is null)
             {
                 var problem = target is null ? "is gone" : "is not copied";
@@ -83,7 +83,7 @@ internal sealed class VersionCopy(IEnumerable<SchemaVersion> all, Func<SchemaVer
         {
             var copy = references.Count == 0 ? version : version with { References = references };
             var number = await put(copy);
-            _numbers[version.Key] = number;
+            _targetNumbers[version.Key] = number;
             return number;
         }
         catch (RejectedException e)
@@ -97,11 +97,11 @@ internal sealed class VersionCopy(IEnumerable<SchemaVersion> all, Func<SchemaVer
     {
         if (number == RegistryState.LatestVersion)
         {
-            return _all.Values
+            return _versions.Values
                 .Where(version => version.Subject == subject && !version.Deleted)
                 .MaxBy(version => version.Version);
         }
 
-        return _all.GetValueOrDefault(new SubjectVersion(SubjectName.Qualify(null, subject), number));
+        return _versions.GetValueOrDefault(new SubjectVersion(SubjectName.Qualify(null, subject), number));
     }
 }

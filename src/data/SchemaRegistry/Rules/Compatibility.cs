@@ -18,7 +18,7 @@ internal sealed class Compatibility(SchemaReader reader)
     public IReadOnlyList<string> FindProblems(
         RegistryState state, string subject, ParsedSchema schema, JsonElement? metadata, IEnumerable<SchemaVersion> previous)
     {
-        var config = Levels.ConfigOf(state, subject);
+        var config = Levels.GetEffectiveConfig(state, subject);
         var level = config.CompatibilityLevel!;
         List<SchemaVersion> newestFirst = [.. previous.Reverse()];
         var problems = new List<string>();
@@ -31,7 +31,7 @@ internal sealed class Compatibility(SchemaReader reader)
         {
             if (config.CompatibilityGroup is { Length: > 0 } group)
             {
-                newestFirst.RemoveAll(version => DataContract.PropertyOf(version.Metadata, group) != DataContract.PropertyOf(metadata, group));
+                newestFirst.RemoveAll(version => DataContract.FindProperty(version.Metadata, group) != DataContract.FindProperty(metadata, group));
             }
 
             var isTransitive = level.EndsWith(Transitive, StringComparison.Ordinal);
@@ -55,7 +55,7 @@ internal sealed class Compatibility(SchemaReader reader)
         var old = reader.Read(state, version);
         if (old.Format != schema.Format)
         {
-            return [$"The schema's type changes from {version.Type} to {SchemaTypes.Written(schema.Format) ?? SchemaTypes.Avro}", VersionOf(version)];
+            return [$"The schema's type changes from {version.Type} to {SchemaTypes.GetStoredName(schema.Format) ?? SchemaTypes.Avro}", FormatOldVersion(version)];
         }
 
         var level = config.CompatibilityLevel!;
@@ -74,11 +74,11 @@ internal sealed class Compatibility(SchemaReader reader)
 
         if (problems.Count > 0)
         {
-            problems.Add(VersionOf(version));
+            problems.Add(FormatOldVersion(version));
         }
 
         return problems;
     }
 
-    private static string VersionOf(SchemaVersion version) => $"{{oldSchemaVersion: {version.Version}}}";
+    private static string FormatOldVersion(SchemaVersion version) => $"{{oldSchemaVersion: {version.Version}}}";
 }

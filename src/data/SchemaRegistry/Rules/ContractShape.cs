@@ -11,25 +11,25 @@ internal static class ContractShape
     private static readonly string[] DataModes = ["WRITE", "READ", "WRITEREAD"];
 
     /// <exception cref="Http.RejectedException">It has another shape than clients expect.</exception>
-    public static void RequireMetadata(JsonElement? metadata)
+    public static void ValidateMetadata(JsonElement? metadata)
     {
         if (metadata is not { ValueKind: not JsonValueKind.Null } value)
         {
             return;
         }
 
-        Require(value.ValueKind == JsonValueKind.Object, "metadata is no object");
+        RequireWellFormed(value.ValueKind == JsonValueKind.Object, "metadata is no object");
         RequireUniqueNames(value, "metadata");
         foreach (var part in value.EnumerateObject().Where(part => part.Value.ValueKind != JsonValueKind.Null))
         {
             var isValid = part.Name switch
             {
-                "properties" => IsMapOf(part.Value, IsText),
-                "tags" => IsMapOf(part.Value, IsTexts),
-                "sensitive" => IsTexts(part.Value),
+                "properties" => IsMapOf(part.Value, IsScalar),
+                "tags" => IsMapOf(part.Value, IsScalarList),
+                "sensitive" => IsScalarList(part.Value),
                 _ => true,
             };
-            Require(
+            RequireWellFormed(
                 isValid,
                 $"metadata.{part.Name} has another shape: properties are texts by name, tags are lists of texts by path, "
                     + "and sensitive is a list of texts");
@@ -37,14 +37,14 @@ internal static class ContractShape
     }
 
     /// <exception cref="Http.RejectedException">A rule is incomplete, or is in the wrong list.</exception>
-    public static void RequireRules(JsonElement? rules)
+    public static void ValidateRules(JsonElement? rules)
     {
         if (rules is not { ValueKind: not JsonValueKind.Null } value)
         {
             return;
         }
 
-        Require(value.ValueKind == JsonValueKind.Object, "ruleSet is no object");
+        RequireWellFormed(value.ValueKind == JsonValueKind.Object, "ruleSet is no object");
         RequireUniqueNames(value, "ruleSet");
         ValidateRuleList(value, "migrationRules", MigrationModes);
         ValidateRuleList(value, "domainRules", DataModes);
@@ -60,11 +60,11 @@ internal static class ContractShape
 
         var isListOfObjects = rules.ValueKind == JsonValueKind.Array
             && rules.EnumerateArray().All(rule => rule.ValueKind == JsonValueKind.Object);
-        Require(isListOfObjects, $"ruleSet.{list} is no list of rules");
+        RequireWellFormed(isListOfObjects, $"ruleSet.{list} is no list of rules");
         var names = new HashSet<string>();
         foreach (var rule in rules.EnumerateArray())
         {
-            var name = TextOf(rule, "name") ?? throw RegistryErrors.InvalidRules($"A rule in {list} has no name.");
+            var name = FindString(rule, "name") ?? throw RegistryErrors.InvalidRules($"A rule in {list} has no name.");
             if (!IsValidRuleName(name))
             {
                 throw RegistryErrors.InvalidRules(
@@ -77,7 +77,7 @@ internal static class ContractShape
                 throw RegistryErrors.InvalidRules($"Two rules in {list} have the name '{name}'.");
             }
 
-            RequireRule(rule, name, list, modes);
+            ValidateRule(rule, name, list, modes);
         }
     }
 
@@ -92,20 +92,20 @@ internal static class ContractShape
         return hasValidStart && name.All(c => char.IsLetterOrDigit(c) || c is '_' or '-');
     }
 
-    private static void RequireRule(JsonElement rule, string name, string list, string[] modes)
+    private static void ValidateRule(JsonElement rule, string name, string list, string[] modes)
     {
-        if (TextOf(rule, "type") is null)
+        if (FindString(rule, "type") is null)
         {
             throw RegistryErrors.InvalidRules($"The rule '{name}' has no type.");
         }
 
-        var mode = TextOf(rule, "mode") ?? "WRITEREAD";
+        var mode = FindString(rule, "mode") ?? "WRITEREAD";
         if (!modes.Contains(mode))
         {
             throw RegistryErrors.InvalidRules($"The rule '{name}' has the mode {mode}. Rules in {list} have one of {string.Join(", ", modes)}.");
         }
 
-        if (mode is not ("WRITEREAD" or "UPDOWN") && (TextOf(rule, "onSuccess") + TextOf(rule, "onFailure")).Contains(','))
+        if (mode is not ("WRITEREAD" or "UPDOWN") && (FindString(rule, "onSuccess") + FindString(rule, "onFailure")).Contains(','))
         {
             throw RegistryErrors.InvalidRules($"The rule '{name}' has several actions, which only WRITEREAD and UPDOWN may have.");
         }
@@ -126,24 +126,24 @@ internal static class ContractShape
             var names = new HashSet<string>();
             foreach (var property in value.EnumerateObject())
             {
-                Require(names.Add(property.Name), $"{path} has two members '{property.Name}'");
+                RequireWellFormed(names.Add(property.Name), $"{path} has two members '{property.Name}'");
                 RequireUniqueNames(property.Value, $"{path}.{property.Name}");
             }
         }
     }
 
-    private static string? TextOf(JsonElement rule, string name) =>
+    private static string? FindString(JsonElement rule, string name) =>
         rule.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
 
     private static bool IsMapOf(JsonElement value, Func<JsonElement, bool> isValid) =>
         value.ValueKind == JsonValueKind.Object && value.EnumerateObject().All(property => isValid(property.Value));
 
-    private static bool IsTexts(JsonElement value) => value.ValueKind == JsonValueKind.Array && value.EnumerateArray().All(IsText);
+    private static bool IsScalarList(JsonElement value) => value.ValueKind == JsonValueKind.Array && value.EnumerateArray().All(IsScalar);
 
-    private static bool IsText(JsonElement value) =>
+    private static bool IsScalar(JsonElement value) =>
         value.ValueKind is JsonValueKind.String or JsonValueKind.Number or JsonValueKind.True or JsonValueKind.False;
 
-    private static void Require(bool condition, string problem)
+    private static void RequireWellFormed(bool condition, string problem)
     {
         if (!condition)
         {

@@ -19,17 +19,17 @@ internal static class DataContract
     /// <param name="newVersion">Null for a schema that is only looked up.</param>
     public static SchemaRequest Complete(SchemaRequest request, SubjectConfig config, SchemaVersion? latest, int? newVersion)
     {
-        var metadata = Present(request.Metadata) ?? latest?.Metadata;
+        var metadata = AsObjectOrNull(request.Metadata) ?? latest?.Metadata;
         metadata = MergeMetadata(config.DefaultMetadata, metadata);
         metadata = MergeMetadata(metadata, config.OverrideMetadata);
 
-        var rules = Present(request.RuleSet) ?? latest?.RuleSet;
+        var rules = AsObjectOrNull(request.RuleSet) ?? latest?.RuleSet;
         rules = MergeRules(config.DefaultRuleSet, rules);
         rules = MergeRules(rules, config.OverrideRuleSet);
 
         if (newVersion is { } version)
         {
-            var tracksVersion = request.Version is not (null or 0) || VersionIn(metadata) is not null;
+            var tracksVersion = request.Version is not (null or 0) || FindVersionProperty(metadata) is not null;
             if (tracksVersion)
             {
                 metadata = WithVersion(metadata, version);
@@ -44,12 +44,12 @@ internal static class DataContract
     /// </summary>
     public static bool IsSame(SchemaVersion schema, SchemaVersion version)
     {
-        var requestedNumber = VersionIn(schema.Metadata);
+        var requestedNumber = FindVersionProperty(schema.Metadata);
         var requestHasNumber = requestedNumber is not null;
-        var storedHasNumber = VersionIn(version.Metadata) is not null;
+        var storedHasNumber = FindVersionProperty(version.Metadata) is not null;
         if (requestHasNumber == storedHasNumber)
         {
-            return Equal(schema.Metadata, schema.RuleSet, version.Metadata, version.RuleSet);
+            return AreContractsEqual(schema.Metadata, schema.RuleSet, version.Metadata, version.RuleSet);
         }
 
         if (requestHasNumber && requestedNumber != version.Version.ToString(CultureInfo.InvariantCulture))
@@ -57,7 +57,7 @@ internal static class DataContract
             return false;
         }
 
-        return Equal(WithoutVersion(schema.Metadata), schema.RuleSet, WithoutVersion(version.Metadata), version.RuleSet);
+        return AreContractsEqual(WithoutVersion(schema.Metadata), schema.RuleSet, WithoutVersion(version.Metadata), version.RuleSet);
     }
 
     public static JsonElement WithVersion(JsonElement? metadata, int version)
@@ -68,16 +68,16 @@ internal static class DataContract
     }
 
     /// <summary>Merges rules. A newer rule replaces an older one of the same name.</summary>
-    public static JsonElement? MergeRules(JsonElement? older, JsonElement? newer) => Merge(older, newer, (old, added) =>
+    public static JsonElement? MergeRules(JsonElement? older, JsonElement? newer) => MergeObjects(older, newer, (old, added) =>
     {
-        var names = added.OfType<JsonObject>().Select(NameOf).ToHashSet();
-        return [.. old.Where(rule => rule is not JsonObject jsonObject || !names.Contains(NameOf(jsonObject))), .. added];
+        var names = added.OfType<JsonObject>().Select(GetRuleName).ToHashSet();
+        return [.. old.Where(rule => rule is not JsonObject jsonObject || !names.Contains(GetRuleName(jsonObject))), .. added];
     });
 
     /// <param name="names">The names of the rules to remove.</param>
     public static JsonElement? WithoutRules(JsonElement? rules, IReadOnlyCollection<string> names)
     {
-        if (Present(rules) is not { } present)
+        if (AsObjectOrNull(rules) is not { } present)
         {
             return null;
         }
@@ -87,7 +87,7 @@ internal static class DataContract
         {
             if (list is JsonArray array)
             {
-                var kept = array.Where(node => node is not JsonObject rule || !names.Contains(NameOf(rule)));
+                var kept = array.Where(node => node is not JsonObject rule || !names.Contains(GetRuleName(rule)));
                 ruleSet[kind] = CloneToArray(kept);
             }
         }
@@ -96,9 +96,9 @@ internal static class DataContract
     }
 
     /// <summary>A property of the metadata; null where there is none.</summary>
-    public static string? PropertyOf(JsonElement? metadata, string name)
+    public static string? FindProperty(JsonElement? metadata, string name)
     {
-        if (Present(metadata) is not { } value
+        if (AsObjectOrNull(metadata) is not { } value
             || !value.TryGetProperty(Properties, out var properties)
             || properties.ValueKind != JsonValueKind.Object)
         {
@@ -109,14 +109,14 @@ internal static class DataContract
     }
 
     private static JsonElement? MergeMetadata(JsonElement? older, JsonElement? newer) =>
-        Merge(older, newer, (old, added) => [.. old.Concat(added).DistinctBy(node => node?.ToString())]);
+        MergeObjects(older, newer, (old, added) => [.. old.Concat(added).DistinctBy(node => node?.ToString())]);
 
     /// <summary>Merges two objects: nested objects member by member, and lists with <paramref name="mergeLists"/>.</summary>
-    private static JsonElement? Merge(JsonElement? older, JsonElement? newer, Func<JsonArray, JsonArray, IEnumerable<JsonNode?>> mergeLists)
+    private static JsonElement? MergeObjects(JsonElement? older, JsonElement? newer, Func<JsonArray, JsonArray, IEnumerable<JsonNode?>> mergeLists)
     {
-        if (Present(older) is not { } old || Present(newer) is not { } added)
+        if (AsObjectOrNull(older) is not { } old || AsObjectOrNull(newer) is not { } added)
         {
-            return Present(newer) ?? Present(older);
+            return AsObjectOrNull(newer) ?? AsObjectOrNull(older);
         }
 
         var merged = ToObject(old);
@@ -142,14 +142,14 @@ internal static class DataContract
     private static JsonArray CloneToArray(IEnumerable<JsonNode?> nodes) =>
         new([.. nodes.Select(node => node?.DeepClone())]);
 
-    private static string? VersionIn(JsonElement? metadata) => PropertyOf(metadata, VersionProperty);
+    private static string? FindVersionProperty(JsonElement? metadata) => FindProperty(metadata, VersionProperty);
 
     /// <returns>Never null, so that metadata with only the version property equals no metadata.</returns>
     private static JsonElement WithoutVersion(JsonElement? metadata)
     {
-        if (VersionIn(metadata) is null)
+        if (FindVersionProperty(metadata) is null)
         {
-            return Present(metadata) ?? Empty;
+            return AsObjectOrNull(metadata) ?? Empty;
         }
 
         var copy = ToObject(metadata!.Value);
@@ -157,13 +157,13 @@ internal static class DataContract
         return ToElement(copy);
     }
 
-    private static bool Equal(JsonElement? metadata, JsonElement? rules, JsonElement? otherMetadata, JsonElement? otherRules) =>
-        (Present(metadata), Present(rules), Present(otherMetadata), Present(otherRules)) is (null, null, null, null)
+    private static bool AreContractsEqual(JsonElement? metadata, JsonElement? rules, JsonElement? otherMetadata, JsonElement? otherRules) =>
+        (AsObjectOrNull(metadata), AsObjectOrNull(rules), AsObjectOrNull(otherMetadata), AsObjectOrNull(otherRules)) is (null, null, null, null)
             || SchemaGuid.Of(metadata, rules) == SchemaGuid.Of(otherMetadata, otherRules);
 
-    private static string? NameOf(JsonObject rule) => rule["name"]?.ToString();
+    private static string? GetRuleName(JsonObject rule) => rule["name"]?.ToString();
 
-    private static JsonElement? Present(JsonElement? element) => element is { ValueKind: JsonValueKind.Object } ? element : null;
+    private static JsonElement? AsObjectOrNull(JsonElement? element) => element is { ValueKind: JsonValueKind.Object } ? element : null;
 
     private static JsonObject ToObject(JsonElement element) => element.Deserialize(RegistryJson.Relaxed.JsonObject)!;
 

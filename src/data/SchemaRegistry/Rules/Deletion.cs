@@ -20,8 +20,8 @@ internal static class Deletion
         if (!permanent)
         {
             var isLastLiveVersion = state.LiveVersionsOf(subject).Count() == 1;
-            var settingTombstones = isLastLiveVersion ? SettingsOf(state, subject) : [];
-            return new WriteDecision<int>(version.Version, [.. settingTombstones, Softly(version)]);
+            var settingTombstones = isLastLiveVersion ? CreateSettingTombstones(state, subject) : [];
+            return new WriteDecision<int>(version.Version, [.. settingTombstones, CreateSoftDeleteRecord(version)]);
         }
 
         if (!version.Deleted)
@@ -29,7 +29,7 @@ internal static class Deletion
             throw RegistryErrors.VersionNotSoftDeleted(subject, version.Version);
         }
 
-        return new WriteDecision<int>(version.Version, ForGood(state, [version]));
+        return new WriteDecision<int>(version.Version, CreatePermanentDeleteRecords(state, [version]));
     }
 
     /// <param name="earlierAttempt">
@@ -69,10 +69,10 @@ internal static class Deletion
         List<int> numbers = [.. versions.Select(version => version.Version).Union(earlierAttempt ?? []).Order()];
         if (permanent)
         {
-            return new(numbers, ForGood(state, versions));
+            return new(numbers, CreatePermanentDeleteRecords(state, versions));
         }
 
-        return new(numbers, [.. SettingsOf(state, subject), .. versions.Select(Softly)]);
+        return new(numbers, [.. CreateSettingTombstones(state, subject), .. versions.Select(CreateSoftDeleteRecord)]);
     }
 
     /// <exception cref="Http.RejectedException">Other schemas refer to the version.</exception>
@@ -86,16 +86,16 @@ internal static class Deletion
         }
     }
 
-    private static KeyValuePair<RecordKey, byte[]?> Softly(SchemaVersion version) =>
+    private static KeyValuePair<RecordKey, byte[]?> CreateSoftDeleteRecord(SchemaVersion version) =>
         new(RecordKey.Of(version.Key), RegistryState.ToBytes(version with { Deleted = true }));
 
     /// <summary>
     /// The records that delete versions permanently. The highest ids are written first, or compaction would free the ids of deleted schemas,
     /// which records may still carry.
     /// </summary>
-    public static List<KeyValuePair<RecordKey, byte[]?>> ForGood(RegistryState state, IEnumerable<SchemaVersion> versions) =>
+    public static List<KeyValuePair<RecordKey, byte[]?>> CreatePermanentDeleteRecords(RegistryState state, IEnumerable<SchemaVersion> versions) =>
         [
-            new(RecordKey.UsedIds, state.ValueOf(RecordKey.UsedIds)),
+            new(RecordKey.UsedIds, state.SerializeValue(RecordKey.UsedIds)),
             .. versions.Select(version => new KeyValuePair<RecordKey, byte[]?>(RecordKey.Of(version.Key), null))
         ];
 
@@ -103,7 +103,7 @@ internal static class Deletion
     /// The tombstones for the settings of a deleted subject. They are written before the versions: if another registry writes in between, the
     /// deletion is retried, and must still find the versions.
     /// </summary>
-    private static IEnumerable<KeyValuePair<RecordKey, byte[]?>> SettingsOf(RegistryState state, string subject)
+    private static IEnumerable<KeyValuePair<RecordKey, byte[]?>> CreateSettingTombstones(RegistryState state, string subject)
     {
         if (state.Configs.ContainsKey(subject))
         {

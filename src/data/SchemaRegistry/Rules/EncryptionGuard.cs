@@ -13,7 +13,7 @@ internal static class EncryptionGuard
     /// <param name="request">As the client sent it.</param>
     /// <param name="version">The version that the registration finds or adds.</param>
     /// <exception cref="Http.RejectedException">The version encrypts less than the newest one.</exception>
-    public static SchemaVersion Require(SchemaReader reader, RegistryState state, SchemaRequest request, SchemaVersion version)
+    public static SchemaVersion RequireEncryptionKept(SchemaReader reader, RegistryState state, SchemaRequest request, SchemaVersion version)
     {
         var isFromAdministrator = request.RuleSet is not null || request.Id >= 0;
         if (isFromAdministrator)

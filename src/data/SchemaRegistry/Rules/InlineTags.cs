@@ -31,8 +31,8 @@ internal static class InlineTags
             return null;
         }
 
-        var found = EntitiesOf(format, Parse(text))
-            .Select(entity => new EntityTags(new SchemaEntity(entity.Path, entity.Type), TagsOf(entity.Node)))
+        var found = FindEntities(format, ParseSchemaJson(text))
+            .Select(entity => new EntityTags(new SchemaEntity(entity.Path, entity.Type), ReadTags(entity.Node)))
             .Where(entity => entity.Tags.Any(tag => wanted.Contains(AllTags) || wanted.Contains(tag)))
             .ToList();
         return found.Count > 0 ? found : null;
@@ -52,8 +52,8 @@ internal static class InlineTags
             throw RegistryErrors.Unsupported("tags of Protobuf schemas");
         }
 
-        var root = Parse(text);
-        var entities = EntitiesOf(format, root).ToList();
+        var root = ParseSchemaJson(text);
+        var entities = FindEntities(format, root).ToList();
         foreach (var change in added ?? [])
         {
             UpdateTags(change, tags => tags.Union(change.Tags));
@@ -76,7 +76,7 @@ internal static class InlineTags
             var path = change.SchemaEntity.EntityPath.TrimStart('.');
             var entity = entities.Find(candidate => candidate.Type == change.SchemaEntity.EntityType && candidate.Path == path)
                 ?? throw RegistryErrors.InvalidSchema($"The schema has nothing at the path '{change.SchemaEntity.EntityPath}' to tag");
-            List<string> tags = [.. update(TagsOf(entity.Node))];
+            List<string> tags = [.. update(ReadTags(entity.Node))];
             entity.Node.Remove(TagsMember);
             if (tags.Count > 0)
             {
@@ -85,19 +85,19 @@ internal static class InlineTags
         }
     }
 
-    private static JsonNode? Parse(string text) =>
+    private static JsonNode? ParseSchemaJson(string text) =>
         JsonNode.Parse(text, documentOptions: new JsonDocumentOptions { MaxDepth = SchemaText.MaxDepth * 2 });
 
-    private static IEnumerable<Entity> EntitiesOf(SchemaFormat format, JsonNode? root) =>
-        format == SchemaFormat.Avro ? InAvro(root, null) : InJson(root, "", isField: false);
+    private static IEnumerable<Entity> FindEntities(SchemaFormat format, JsonNode? root) =>
+        format == SchemaFormat.Avro ? FindAvroEntities(root, null) : FindJsonSchemaEntities(root, "", isField: false);
 
-    private static List<string> TagsOf(JsonObject node) => node[TagsMember] is JsonArray tags ? [.. tags.Select(tag => tag?.ToString() ?? "")] : [];
+    private static List<string> ReadTags(JsonObject node) => node[TagsMember] is JsonArray tags ? [.. tags.Select(tag => tag?.ToString() ?? "")] : [];
 
-    private static IEnumerable<Entity> InAvro(JsonNode? type, string? enclosingNamespace)
+    private static IEnumerable<Entity> FindAvroEntities(JsonNode? type, string? enclosingNamespace)
     {
         if (type is JsonArray union)
         {
-            return union.SelectMany(branch => InAvro(branch, enclosingNamespace));
+            return union.SelectMany(branch => FindAvroEntities(branch, enclosingNamespace));
         }
 
         if (type is not JsonObject node)
@@ -107,7 +107,7 @@ internal static class InlineTags
 
         if (node["fields"] is not JsonArray fields)
         {
-            return new[] { "type", "items", "values" }.SelectMany(part => InAvro(node[part], enclosingNamespace));
+            return new[] { "type", "items", "values" }.SelectMany(part => FindAvroEntities(node[part], enclosingNamespace));
         }
 
         var (recordNamespace, fullName) = ResolveAvroName(node, enclosingNamespace);
@@ -115,7 +115,7 @@ internal static class InlineTags
         foreach (var field in fields.OfType<JsonObject>())
         {
             entities.Add(new Entity($"{fullName}.{field["name"]}", FieldType, field));
-            entities.AddRange(InAvro(field["type"], recordNamespace));
+            entities.AddRange(FindAvroEntities(field["type"], recordNamespace));
         }
 
         return entities;
@@ -135,7 +135,7 @@ internal static class InlineTags
     }
 
     /// <param name="isField">Whether this is a property's schema. Its tags then belong to the property.</param>
-    private static List<Entity> InJson(JsonNode? schema, string scope, bool isField)
+    private static List<Entity> FindJsonSchemaEntities(JsonNode? schema, string scope, bool isField)
     {
         if (schema is not JsonObject node)
         {
@@ -156,17 +156,17 @@ internal static class InlineTags
                 if (value is JsonObject property)
                 {
                     entities.Add(new Entity($"{path}.{name}", FieldType, property));
-                    entities.AddRange(InJson(property, $"{path}.{name}.", isField: true));
+                    entities.AddRange(FindJsonSchemaEntities(property, $"{path}.{name}.", isField: true));
                 }
             }
         }
 
-        entities.AddRange(InJson(node["items"], $"{scope}array.", isField: false));
+        entities.AddRange(FindJsonSchemaEntities(node["items"], $"{scope}array.", isField: false));
         foreach (var keyword in new[] { "definitions", "$defs" })
         {
             foreach (var (name, definition) in node[keyword] as JsonObject ?? [])
             {
-                entities.AddRange(InJson(definition, $"{path}.{keyword}.{name}.", isField: false));
+                entities.AddRange(FindJsonSchemaEntities(definition, $"{path}.{keyword}.{name}.", isField: false));
             }
         }
 

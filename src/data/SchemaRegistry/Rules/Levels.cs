@@ -28,9 +28,9 @@ internal static class Levels
         ];
 
     /// <summary>Whether registrations in this mode keep the ids and versions from another registry.</summary>
-    public static bool TakesIds(string mode) => mode is Import or Forward;
+    public static bool IsImportMode(string mode) => mode is Import or Forward;
 
-    public static string ModeOf(RegistryState state, string? subject)
+    public static string GetEffectiveMode(RegistryState state, string? subject)
     {
         // This global mode makes the whole registry read-only, regardless of the modes of subjects.
         if (state.Modes.GetValueOrDefault("") is { Mode: ReadOnlyOverride })
@@ -38,11 +38,11 @@ internal static class Levels
             return ReadOnlyOverride;
         }
 
-        return state.InScope(subject, level => state.Modes.GetValueOrDefault(level)?.Mode) ?? ReadWrite;
+        return state.FindNearestSetting(subject, level => state.Modes.GetValueOrDefault(level)?.Mode) ?? ReadWrite;
     }
 
     /// <summary>Takes each setting from the nearest level that has it. An alias is never inherited.</summary>
-    public static SubjectConfig ConfigOf(RegistryState state, string? subject)
+    public static SubjectConfig GetEffectiveConfig(RegistryState state, string? subject)
     {
         List<SubjectConfig> levels =
             [.. SubjectName.LevelsOf(subject ?? "").Select(level => state.Configs.GetValueOrDefault(level)).OfType<SubjectConfig>()];
@@ -68,7 +68,7 @@ internal static class Levels
     /// <exception cref="Http.RejectedException">The mode forbids changes.</exception>
     public static void RequireWritable(RegistryState state, string? subject)
     {
-        if (ModeOf(state, subject) is ReadOnly or ReadOnlyOverride)
+        if (GetEffectiveMode(state, subject) is ReadOnly or ReadOnlyOverride)
         {
             throw RegistryErrors.NotPermitted($"Subject {subject} is in read-only mode");
         }

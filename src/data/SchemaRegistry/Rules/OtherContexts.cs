@@ -6,7 +6,7 @@ namespace Milena.SchemaRegistry.Rules;
 internal static class OtherContexts
 {
     /// <summary>The subjects of this name in other contexts; none if the subject names a context.</summary>
-    public static IEnumerable<string> Namesakes(RegistryState state, string subject)
+    public static IEnumerable<string> FindSubjectsWithSameName(RegistryState state, string subject)
     {
         if (SubjectName.ContextOf(subject) != SubjectName.DefaultContext)
         {
@@ -29,7 +29,7 @@ internal static class OtherContexts
         }
         catch (RejectedException e) when (IsNotFound(e))
         {
-            foreach (var other in Namesakes(state, subject))
+            foreach (var other in FindSubjectsWithSameName(state, subject))
             {
                 try
                 {
@@ -46,9 +46,9 @@ internal static class OtherContexts
     }
 
     /// <summary>The id in the first context where a subject of this name has it; otherwise in the subject's own context.</summary>
-    public static ContextId IdOf(RegistryState state, string subject, int id)
+    public static ContextId ResolveId(RegistryState state, string subject, int id)
     {
-        var owner = Namesakes(state, subject).Prepend(subject)
+        var owner = FindSubjectsWithSameName(state, subject).Prepend(subject)
             .FirstOrDefault(candidate => state.VersionsOf(candidate).Values.Any(version => version.Id == id));
         return new ContextId(SubjectName.ContextOf(owner ?? subject), id);
     }

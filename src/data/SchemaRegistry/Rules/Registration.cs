@@ -10,13 +10,13 @@ namespace Milena.SchemaRegistry.Rules;
 /// <param name="newId">The id of a new schema, given the one after the highest; null to take that one.</param>
 internal sealed class Registration(SchemaReader reader, Compatibility compatibility, Func<int, int>? newId = null)
 {
-    private const int MaxRememberedChars = 64 << 10;
+    private const int MaxCachedSchemaChars = 64 << 10;
 
     /// <summary>
     /// For each state and subject, the last registration that only repeated a version. Producers send the same request at each start, and on the
     /// same state it has the same response, so its schema need not be parsed.
     /// </summary>
-    private readonly ConditionalWeakTable<RegistryState, ConcurrentDictionary<string, Repetition>> _repeated = [];
+    private readonly ConditionalWeakTable<RegistryState, ConcurrentDictionary<string, Repetition>> _repeatedRegistrations = [];
 
     /// <param name="force">Registers a schema although it is incompatible.</param>
     /// <returns>The version that the schema has, or gets.</returns>
@@ -27,7 +27,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         // Lists are compared by reference, and many clients send an empty one.
         var comparableRequest = request.References is [] ? request with { References = null } : request;
         var cacheKey = (Request: comparableRequest, Normalize: normalize);
-        if (_repeated.TryGetValue(state, out var repeated)
+        if (_repeatedRegistrations.TryGetValue(state, out var repeated)
             && repeated.TryGetValue(subject, out var last)
             && last.CacheKey == cacheKey)
         {
@@ -35,48 +35,48 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         }
 
         ValidateRequest(subject, request);
-        request = WithTags(request);
-        var config = Levels.ConfigOf(state, subject);
-        var mode = Levels.ModeOf(state, subject);
+        request = ApplyTagChanges(request);
+        var config = Levels.GetEffectiveConfig(state, subject);
+        var mode = Levels.GetEffectiveMode(state, subject);
         normalize |= config.Normalize == true;
 
         // An existing registration succeeds in any mode, because producers register their schemas again at each start.
         if (!config.CompletesSchemas && FindRegistered(state, subject, request, normalize) is { } registered)
         {
-            EncryptionGuard.Require(reader, state, originalRequest, registered);
-            if (cacheKey.Request is { Schema.Length: <= MaxRememberedChars, References: null, Metadata: null, RuleSet: null })
+            EncryptionGuard.RequireEncryptionKept(reader, state, originalRequest, registered);
+            if (cacheKey.Request is { Schema.Length: <= MaxCachedSchemaChars, References: null, Metadata: null, RuleSet: null })
             {
-                _repeated.GetOrCreateValue(state)[subject] = new Repetition(cacheKey, registered);
+                _repeatedRegistrations.GetOrCreateValue(state)[subject] = new Repetition(cacheKey, registered);
             }
 
             return new WriteDecision<SchemaVersion>(registered, []);
         }
 
-        RequireMode(subject, mode, hasId: request.Id >= 0);
+        RequireModeAllowsRegistration(subject, mode, hasId: request.Id >= 0);
         var newVersion = state.VersionsOf(subject).Keys.LastOrDefault() + 1;
-        if (!Levels.TakesIds(mode))
+        if (!Levels.IsImportMode(mode))
         {
             var latest = state.LiveVersionsOf(subject).LastOrDefault();
-            request = DataContract.Complete(WithText(request, latest), config, latest, newVersion);
+            request = DataContract.Complete(InheritSchemaIfMissing(request, latest), config, latest, newVersion);
         }
 
         var parsed = SchemaReader.Parse(state, subject, request.SchemaType, RequireText(request), request.References);
-        var schema = Describe(state, subject, parsed, request, normalize);
+        var schema = CreateCandidateVersion(state, subject, parsed, request, normalize);
         if (request.Version is null or 0
-            && Find(state, schema, parsed, normalize, withDeleted: false) is { } existing
+            && FindMatchingVersion(state, schema, parsed, normalize, withDeleted: false) is { } existing
             && AcceptsId(request, existing.Id))
         {
-            EncryptionGuard.Require(reader, state, originalRequest, existing);
+            EncryptionGuard.RequireEncryptionKept(reader, state, originalRequest, existing);
             return new WriteDecision<SchemaVersion>(existing, []);
         }
 
-        if (Levels.TakesIds(mode))
+        if (Levels.IsImportMode(mode))
         {
-            schema = schema with { Schema = ImportedText(state, schema, parsed, request, normalize) };
+            schema = schema with { Schema = ChooseImportedText(state, schema, parsed, request, normalize) };
         }
         else
         {
-            SchemaReader.RequireLive(state, subject, request.References);
+            SchemaReader.RequireLiveReferences(state, subject, request.References);
             if (request.Version > 0 && request.Version != newVersion)
             {
                 throw RegistryErrors.InvalidSchema($"The subject's next version is {newVersion}, and the request says {request.Version}");
@@ -89,13 +89,13 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         }
 
         var number = request.Version > 0 ? request.Version.Value : newVersion;
-        schema = schema with { Version = number, Id = IdOf(state, schema, request.Id) };
+        schema = schema with { Version = number, Id = ChooseSchemaId(state, schema, request.Id) };
         if (schema is { Id: < 0 } or { Version: < 0 })
         {
             throw RegistryErrors.NotPermitted($"Subject {subject} gets no further version: the highest id or version number is taken.");
         }
 
-        EncryptionGuard.Require(reader, state, originalRequest, schema);
+        EncryptionGuard.RequireEncryptionKept(reader, state, originalRequest, schema);
         return new WriteDecision<SchemaVersion>(schema, CreateRegistrationRecords(state, schema));
     }
 
@@ -110,7 +110,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
             throw RegistryErrors.InvalidRules("A request has either a ruleSet, or rulesToMerge and rulesToRemove.");
         }
 
-        ContractShape.RequireRules(request.RulesToMerge);
+        ContractShape.ValidateRules(request.RulesToMerge);
         var version = VersionNumber.Find(state, subject, number, withDeleted: false);
         var rules = request.RuleSet;
         if (editsRules)
@@ -140,7 +140,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
 
     /// <summary>The version of the subject that has this schema.</summary>
     /// <exception cref="Http.RejectedException">The subject has none, or the schema is invalid.</exception>
-    public SchemaVersion Find(RegistryState state, string subject, SchemaRequest request, bool normalize, bool withDeleted)
+    public SchemaVersion GetVersionBySchema(RegistryState state, string subject, SchemaRequest request, bool normalize, bool withDeleted)
     {
         var versions = withDeleted ? state.VersionsOf(subject).Values : state.LiveVersionsOf(subject);
         if (!versions.Any())
@@ -149,8 +149,8 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         }
 
         RequireText(request);
-        normalize |= Levels.ConfigOf(state, subject).Normalize == true;
-        return Lookup(state, subject, request, normalize, withDeleted) ?? throw RegistryErrors.SchemaNotInSubject(subject);
+        normalize |= Levels.GetEffectiveConfig(state, subject).Normalize == true;
+        return LookUpSchema(state, subject, request, normalize, withDeleted) ?? throw RegistryErrors.SchemaNotInSubject(subject);
     }
 
     private static void ValidateRequest(string subject, SchemaRequest request)
@@ -165,8 +165,8 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
             throw RegistryErrors.Unsupported("'propagateSchemaTags'");
         }
 
-        ContractShape.RequireMetadata(request.Metadata);
-        ContractShape.RequireRules(request.RuleSet);
+        ContractShape.ValidateMetadata(request.Metadata);
+        ContractShape.ValidateRules(request.RuleSet);
     }
 
     private void RequireCompatible(RegistryState state, SchemaVersion schema, ParsedSchema parsed)
@@ -188,7 +188,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         // An import may replace a version that has another id. Save the highest ids, or compaction would free that id.
         if (versions.TryGetValue(schema.Version, out var replaced) && replaced.Id != schema.Id)
         {
-            records.Add(new(RecordKey.UsedIds, state.ValueOf(RecordKey.UsedIds)));
+            records.Add(new(RecordKey.UsedIds, state.SerializeValue(RecordKey.UsedIds)));
         }
 
         records.Add(new(RecordKey.Of(schema.Key), RegistryState.ToBytes(schema)));
@@ -213,7 +213,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
     {
         if (string.IsNullOrWhiteSpace(request.Schema)
             || !state.LiveVersionsOf(subject).Any()
-            || Lookup(state, subject, request, normalize, withDeleted: false) is not { } found)
+            || LookUpSchema(state, subject, request, normalize, withDeleted: false) is not { } found)
         {
             return null;
         }
@@ -234,26 +234,26 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
     }
 
     /// <summary>Looks a schema up as it was sent, and then with the metadata and rules that a registration would add.</summary>
-    private SchemaVersion? Lookup(RegistryState state, string subject, SchemaRequest request, bool normalize, bool withDeleted)
+    private SchemaVersion? LookUpSchema(RegistryState state, string subject, SchemaRequest request, bool normalize, bool withDeleted)
     {
         var parsed = SchemaReader.Parse(state, subject, request.SchemaType, request.Schema!, request.References);
-        var schema = Describe(state, subject, parsed, request, normalize);
-        if (Find(state, schema, parsed, normalize, withDeleted) is { } found)
+        var schema = CreateCandidateVersion(state, subject, parsed, request, normalize);
+        if (FindMatchingVersion(state, schema, parsed, normalize, withDeleted) is { } found)
         {
             return found;
         }
 
         var completed = DataContract.Complete(
-            request, Levels.ConfigOf(state, subject), state.LiveVersionsOf(subject).LastOrDefault(), newVersion: null);
-        return Find(state, schema with { Metadata = completed.Metadata, RuleSet = completed.RuleSet }, parsed, normalize, withDeleted);
+            request, Levels.GetEffectiveConfig(state, subject), state.LiveVersionsOf(subject).LastOrDefault(), newVersion: null);
+        return FindMatchingVersion(state, schema with { Metadata = completed.Metadata, RuleSet = completed.RuleSet }, parsed, normalize, withDeleted);
     }
 
-    private static SchemaVersion Describe(RegistryState state, string subject, ParsedSchema parsed, SchemaRequest request, bool normalize)
+    private static SchemaVersion CreateCandidateVersion(RegistryState state, string subject, ParsedSchema parsed, SchemaRequest request, bool normalize)
     {
         IReadOnlyList<SchemaReference>? references = null;
         if (request.References is { Count: > 0 })
         {
-            references = [.. request.References.Select(reference => state.WithNumber(subject, reference))];
+            references = [.. request.References.Select(reference => state.PinReferenceVersion(subject, reference))];
         }
 
         var text = normalize ? parsed.NormalizedText : parsed.CanonicalText;
@@ -261,7 +261,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
             subject,
             Version: 0,
             Id: 0,
-            SchemaTypes.Written(parsed.Format),
+            SchemaTypes.GetStoredName(parsed.Format),
             references,
             request.Metadata,
             request.RuleSet,
@@ -270,7 +270,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
     }
 
     /// <summary>A request without a schema reuses the latest one, and so changes only its metadata or rules.</summary>
-    private static SchemaRequest WithText(SchemaRequest request, SchemaVersion? latest)
+    private static SchemaRequest InheritSchemaIfMissing(SchemaRequest request, SchemaVersion? latest)
     {
         if (!string.IsNullOrWhiteSpace(request.Schema) || latest is null)
         {
@@ -280,7 +280,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         return request with { Schema = latest.Schema, SchemaType = latest.SchemaType, References = latest.References };
     }
 
-    private static SchemaRequest WithTags(SchemaRequest request)
+    private static SchemaRequest ApplyTagChanges(SchemaRequest request)
     {
         var changesTags = request.SchemaTagsToAdd is { Count: > 0 } || request.SchemaTagsToRemove is { Count: > 0 };
         if (!changesTags || SchemaTypes.Find(request.SchemaType) is not { } format)
@@ -307,10 +307,10 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
     /// in another spelling, that spelling stays: one id has one text.
     /// </summary>
     /// <remarks>A Protobuf descriptor in Base64 and a byte order mark are not kept, because clients could not parse them.</remarks>
-    private string ImportedText(RegistryState state, SchemaVersion schema, ParsedSchema parsed, SchemaRequest request, bool normalize)
+    private string ChooseImportedText(RegistryState state, SchemaVersion schema, ParsedSchema parsed, SchemaRequest request, bool normalize)
     {
         var id = new ContextId(SubjectName.ContextOf(schema.Subject), request.Id!.Value);
-        if (state.ById.GetValueOrDefault(id) is [var other, ..] && HasText(state, schema, parsed, other, normalize))
+        if (state.ById.GetValueOrDefault(id) is [var other, ..] && HasEquivalentText(state, schema, parsed, other, normalize))
         {
             return other.Schema;
         }
@@ -323,7 +323,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         return request.Schema!.TrimStart('\uFEFF');
     }
 
-    private SchemaVersion? Find(RegistryState state, SchemaVersion schema, ParsedSchema parsed, bool normalize, bool withDeleted)
+    private SchemaVersion? FindMatchingVersion(RegistryState state, SchemaVersion schema, ParsedSchema parsed, bool normalize, bool withDeleted)
     {
         var versions = state.VersionsOf(schema.Subject).Values.Where(version => withDeleted || !version.Deleted).Reverse().ToList();
         if (state.Ids.TryGetValue(SchemaFingerprint.Of(schema), out var id)
@@ -341,14 +341,14 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         return match;
 
         SchemaVersion? FindByText(bool normalized) => versions.Find(
-            version => version.Type == schema.Type && DataContract.IsSame(schema, version) && HasText(state, schema, parsed, version, normalized));
+            version => version.Type == schema.Type && DataContract.IsSame(schema, version) && HasEquivalentText(state, schema, parsed, version, normalized));
     }
 
     /// <summary>
     /// Whether a version has the same schema in another spelling. Other registries may order properties differently, imported schemas are not
     /// normalized, and serializers send a schema with its references inlined.
     /// </summary>
-    private bool HasText(RegistryState state, SchemaVersion schema, ParsedSchema parsed, SchemaVersion version, bool normalized)
+    private bool HasEquivalentText(RegistryState state, SchemaVersion schema, ParsedSchema parsed, SchemaVersion version, bool normalized)
     {
         if (state.ReferencesOf(schema).SequenceEqual(state.ReferencesOf(version)))
         {
@@ -364,14 +364,14 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         return schema.References is null && reader.TryRead(state, version)?.TextAs(SchemaReader.Resolved) == parsed.TextAs(SchemaReader.Resolved);
     }
 
-    private static void RequireMode(string subject, string mode, bool hasId)
+    private static void RequireModeAllowsRegistration(string subject, string mode, bool hasId)
     {
         if (mode is Levels.ReadOnly or Levels.ReadOnlyOverride)
         {
             throw RegistryErrors.NotPermitted($"The subject '{subject}' takes no schemas in the mode {mode}. Set the mode READWRITE first.");
         }
 
-        if (hasId && !Levels.TakesIds(mode))
+        if (hasId && !Levels.IsImportMode(mode))
         {
             throw RegistryErrors.NotPermitted(
                 $"The request has an 'id', but the registry assigns the ids of '{subject}' in the mode {mode}. Remove 'id', or set the mode IMPORT.");
@@ -384,7 +384,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         }
     }
 
-    private int IdOf(RegistryState state, SchemaVersion schema, int? requestedId)
+    private int ChooseSchemaId(RegistryState state, SchemaVersion schema, int? requestedId)
     {
         var context = SubjectName.ContextOf(schema.Subject);
         if (requestedId is null or < 0)

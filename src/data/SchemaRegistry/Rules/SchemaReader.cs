@@ -22,7 +22,7 @@ internal sealed class SchemaReader
         {
             // A registered schema must stay readable: brokers validate records with it.
             using var reservation = isRegistered ? null : Http.RequestMemory.ReserveForSchema(text);
-            return ParsedSchema.Parse(format, text, Resolve(state, subject, references, [], depth: 0), isRegistered);
+            return ParsedSchema.Parse(format, text, ResolveReferences(state, subject, references, [], depth: 0), isRegistered);
         }
         catch (InvalidSchemaException e)
         {
@@ -37,11 +37,11 @@ internal sealed class SchemaReader
     /// <exception cref="Http.RejectedException">
     /// A reference points to a deleted version. Only schemas that are already registered may do that.
     /// </exception>
-    public static void RequireLive(RegistryState state, string subject, IReadOnlyList<SchemaReference>? references)
+    public static void RequireLiveReferences(RegistryState state, string subject, IReadOnlyList<SchemaReference>? references)
     {
-        if (references?.FirstOrDefault(reference => Find(state, subject, reference).Deleted) is { } deleted)
+        if (references?.FirstOrDefault(reference => GetReferencedVersion(state, subject, reference).Deleted) is { } deleted)
         {
-            throw NotFound(deleted);
+            throw CreateMissingReferenceError(deleted);
         }
     }
 
@@ -77,7 +77,7 @@ internal sealed class SchemaReader
         return version with { Schema = Read(state, version).TextAs(format), RegisteredText = version.Schema };
     }
 
-    private static List<ReferencedSchema> Resolve(
+    private static List<ReferencedSchema> ResolveReferences(
         RegistryState state,
         string subject,
         IReadOnlyList<SchemaReference>? references,
@@ -97,11 +97,11 @@ internal sealed class SchemaReader
                 throw RegistryErrors.Malformed("a reference is null");
             }
 
-            var target = Find(state, subject, reference);
+            var target = GetReferencedVersion(state, subject, reference);
             if (!cache.TryGetValue(target.Key, out var targetReferences))
             {
                 // Resolve each schema once, because the number of paths to it may double with each level.
-                targetReferences = Resolve(state, target.Subject, target.References, cache, depth + 1);
+                targetReferences = ResolveReferences(state, target.Subject, target.References, cache, depth + 1);
                 cache[target.Key] = targetReferences;
             }
 
@@ -112,18 +112,18 @@ internal sealed class SchemaReader
     }
 
     /// <summary>Also finds soft-deleted versions, because schemas that reference them must stay readable.</summary>
-    private static SchemaVersion Find(RegistryState state, string subject, SchemaReference reference)
+    private static SchemaVersion GetReferencedVersion(RegistryState state, string subject, SchemaReference reference)
     {
-        var name = SubjectName.FromWithin(subject, reference.Subject);
+        var name = SubjectName.ResolveRelativeTo(subject, reference.Subject);
         var found = reference.Version switch
         {
             VersionNumber.Latest => state.LiveVersionsOf(name).LastOrDefault(),
             _ => state.VersionsOf(name).GetValueOrDefault(reference.Version),
         };
-        return found ?? throw NotFound(reference);
+        return found ?? throw CreateMissingReferenceError(reference);
     }
 
-    private static Http.RejectedException NotFound(SchemaReference reference) =>
+    private static Http.RejectedException CreateMissingReferenceError(SchemaReference reference) =>
         RegistryErrors.InvalidSchema(
             $"It refers to version {reference.Version} of \"{reference.Subject}\", which is not registered. Register that first");
 }

@@ -31,7 +31,7 @@ internal static class SettingChanges
     /// <exception cref="Http.RejectedException">A value is invalid, or the mode forbids the change.</exception>
     public static WriteDecision<SubjectConfig> SetConfig(RegistryState state, string? subject, JsonElement request)
     {
-        var config = Read(state.Configs.GetValueOrDefault(subject ?? "") ?? new SubjectConfig(subject), request);
+        var config = ApplyConfigRequest(state.Configs.GetValueOrDefault(subject ?? "") ?? new SubjectConfig(subject), request);
         if (config.CompatibilityLevel is { } level && !Levels.Compatibilities.Contains(level))
         {
             throw RegistryErrors.InvalidCompatibility(level);
@@ -42,10 +42,10 @@ internal static class SettingChanges
             throw RegistryErrors.InvalidPolicy(policy);
         }
 
-        ContractShape.RequireMetadata(config.DefaultMetadata);
-        ContractShape.RequireMetadata(config.OverrideMetadata);
-        ContractShape.RequireRules(config.DefaultRuleSet);
-        ContractShape.RequireRules(config.OverrideRuleSet);
+        ContractShape.ValidateMetadata(config.DefaultMetadata);
+        ContractShape.ValidateMetadata(config.OverrideMetadata);
+        ContractShape.ValidateRules(config.DefaultRuleSet);
+        ContractShape.ValidateRules(config.OverrideRuleSet);
         Levels.RequireWritable(state, subject);
         return new WriteDecision<SubjectConfig>(config, [new(new RecordKey(RecordKey.Config, subject), RegistryState.ToBytes(config))]);
     }
@@ -79,7 +79,7 @@ internal static class SettingChanges
         Levels.RequireWritable(state, subject);
         if (old is null)
         {
-            return new WriteDecision<SubjectConfig>(Levels.ConfigOf(state, null), []);
+            return new WriteDecision<SubjectConfig>(Levels.GetEffectiveConfig(state, null), []);
         }
 
         return new WriteDecision<SubjectConfig>(old, [new(new RecordKey(RecordKey.Config, subject), null)]);
@@ -101,10 +101,10 @@ internal static class SettingChanges
         }
 
         var modeRecord = new KeyValuePair<RecordKey, byte[]?>(new RecordKey(RecordKey.Mode, subject), RegistryState.ToBytes(new SubjectMode(subject, mode)));
-        var startsImport = mode == Levels.Import && Levels.ModeOf(state, subject) != Levels.Import;
+        var startsImport = mode == Levels.Import && Levels.GetEffectiveMode(state, subject) != Levels.Import;
         if (startsImport && !force)
         {
-            return new WriteDecision<bool>(true, [.. EnsureCapacity(state, subject), modeRecord]);
+            return new WriteDecision<bool>(true, [.. PurgeSoftDeletedForImport(state, subject), modeRecord]);
         }
 
         return new WriteDecision<bool>(true, [modeRecord]);
@@ -146,7 +146,7 @@ internal static class SettingChanges
         return new WriteDecision<string?>(old, tombstones);
     }
 
-    private static SubjectConfig Read(SubjectConfig old, JsonElement request)
+    private static SubjectConfig ApplyConfigRequest(SubjectConfig old, JsonElement request)
     {
         if (request.ValueKind != JsonValueKind.Object)
         {
@@ -187,7 +187,7 @@ internal static class SettingChanges
     }
 
     /// <summary>Permanently deletes soft-deleted schemas, so that imported ones can take their ids. Refuses if there are live schemas.</summary>
-    private static List<KeyValuePair<RecordKey, byte[]?>> EnsureCapacity(RegistryState state, string? subject)
+    private static List<KeyValuePair<RecordKey, byte[]?>> PurgeSoftDeletedForImport(RegistryState state, string? subject)
     {
         List<SchemaVersion> versions =
             [.. state.Subjects.Where(pair => subject is null || SubjectName.IsWithin(pair.Key, subject)).SelectMany(pair => pair.Value.Values)];
@@ -197,6 +197,6 @@ internal static class SettingChanges
         }
 
         versions.ForEach(version => Deletion.RequireNoReferrers(state, version, permanent: true));
-        return versions.Count == 0 ? [] : Deletion.ForGood(state, versions);
+        return versions.Count == 0 ? [] : Deletion.CreatePermanentDeleteRecords(state, versions);
     }
 }

@@ -8,35 +8,35 @@ namespace Milena.SchemaRegistry.Rules;
 internal static class TopLevelFields
 {
     /// <summary>A property of the metadata: names, separated by commas, that no field may have.</summary>
-    private const string Reserved = "confluent:reserved";
+    private const string ReservedNamesProperty = "confluent:reserved";
 
     /// <summary>Names with this prefix are reserved for the registry's clients.</summary>
-    private const string OwnPrefix = "$$";
+    private const string ReservedPrefix = "$$";
 
     /// <param name="previous">The newest version before the schema; null for none.</param>
     /// <returns>The problems; empty if there are none.</returns>
     public static IEnumerable<string> FindProblems(ParsedSchema schema, JsonElement? metadata, SchemaVersion? previous)
     {
-        var reserved = ReservedIn(metadata);
-        var fields = Of(schema).ToHashSet();
+        var reserved = GetReservedNames(metadata);
+        var fields = GetFieldNames(schema).ToHashSet();
         return
         [
-            .. ReservedIn(previous?.Metadata)
+            .. GetReservedNames(previous?.Metadata)
                 .Except(reserved)
                 .Select(name => $"The field name {name} is reserved in the previous version, and must stay so"),
             .. reserved.Where(fields.Contains).Select(name => $"The field {name} has a reserved name"),
-            .. fields.Where(name => name.StartsWith(OwnPrefix, StringComparison.Ordinal)).Select(name => $"The field {name} begins with {OwnPrefix}"),
+            .. fields.Where(name => name.StartsWith(ReservedPrefix, StringComparison.Ordinal)).Select(name => $"The field {name} begins with {ReservedPrefix}"),
         ];
     }
 
-    private static List<string> ReservedIn(JsonElement? metadata) =>
+    private static List<string> GetReservedNames(JsonElement? metadata) =>
         [
-            .. (DataContract.PropertyOf(metadata, Reserved) ?? "")
+            .. (DataContract.FindProperty(metadata, ReservedNamesProperty) ?? "")
                 .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
                 .Distinct()
         ];
 
-    private static IEnumerable<string> Of(ParsedSchema schema)
+    private static IEnumerable<string> GetFieldNames(ParsedSchema schema)
     {
         if (schema.Format == SchemaFormat.Protobuf)
         {

@@ -13,7 +13,7 @@ internal sealed class ChangeGroup
     private const int MaxChanges = 256;
 
     /// <summary>An upper bound for what a record has besides its value and its subject: the rest of its key, and its header.</summary>
-    private const int RecordBytes = 256;
+    private const int RecordOverheadBytes = 256;
 
     private readonly List<PendingChange> _changes = [];
 
@@ -26,7 +26,7 @@ internal sealed class ChangeGroup
     public int Writers => _decided.Count(entry => entry.Writes);
 
     /// <summary>Begins a round. The state for it must be read after this call, or a change could miss what was acknowledged before it came.</summary>
-    public void Take(ChannelReader<PendingChange> queue)
+    public void BeginRound(ChannelReader<PendingChange> queue)
     {
         _decided.Clear();
         _changes.RemoveAll(change => change.Done.IsCompleted);
@@ -53,7 +53,7 @@ internal sealed class ChangeGroup
 
             for (; applied < groupRecords.Count; applied++)
             {
-                state = state.After(groupRecords[applied].Key, groupRecords[applied].Value);
+                state = state.ApplyRecord(groupRecords[applied].Key, groupRecords[applied].Value);
             }
 
             var records = change.Decide(state);
@@ -70,7 +70,7 @@ internal sealed class ChangeGroup
                 break;
             }
 
-            if (records.Count == 0 || change.TrySend())
+            if (records.Count == 0 || change.TryMarkSent())
             {
                 groupRecords.AddRange(records);
                 _decided.Add((change, groupRecords.Count, records.Count > 0));
@@ -101,5 +101,5 @@ internal sealed class ChangeGroup
     }
 
     private static long EstimateRecordBytes(KeyValuePair<RecordKey, byte[]?> record) =>
-        RecordBytes + (record.Key.Subject?.Length ?? 0) + (record.Value?.LongLength ?? 0);
+        RecordOverheadBytes + (record.Key.Subject?.Length ?? 0) + (record.Value?.LongLength ?? 0);
 }

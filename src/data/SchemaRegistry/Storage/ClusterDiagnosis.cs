@@ -6,32 +6,32 @@ namespace Milena.SchemaRegistry.Storage;
 internal static class ClusterDiagnosis
 {
     /// <summary>How long work may take before the cluster is checked.</summary>
-    private static readonly TimeSpan Maintain = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>How long a cluster may leave a simple request without a response.</summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>One failed check is not enough: a cluster is silent for a second or two while leaders change.</summary>
-    private const int Checks = 2;
+    private const int MaxFailedChecks = 2;
 
     /// <summary>Cancels slow work early if the state of the cluster explains the delay.</summary>
     /// <exception cref="TimeoutException">The message is that explanation.</exception>
-    public static async Task<T> EndEarlyAsync<T>(
+    public static async Task<T> RunWithDiagnosisAsync<T>(
         MilenaClient client, RegistryOptions options, Func<CancellationToken, Task<T>> work, CancellationToken cancellation)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var working = work(ending.Token);
         string? failure = null;
         var failedChecks = 0;
-        while (failedChecks < Checks && !cancellation.IsCancellationRequested)
+        while (failedChecks < MaxFailedChecks && !cancellation.IsCancellationRequested)
         {
-            await ((Task)working).WaitAsync(Maintain, options.Time, ending.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)working).WaitAsync(CheckInterval, options.Time, ending.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (working.IsCompleted)
             {
                 return await working;
             }
 
-            failure = await FindAsync(client, options.Topic, options.Time, ending.Token);
+            failure = await FindClusterProblemAsync(client, options.Topic, options.Time, ending.Token);
             failedChecks = failure is null ? 0 : failedChecks + 1;
         }
 
@@ -47,13 +47,13 @@ internal static class ClusterDiagnosis
     }
 
     /// <returns>A sentence; null where nothing is wrong.</returns>
-    private static async Task<string?> FindAsync(MilenaClient client, string topic, TimeProvider time, CancellationToken cancellation)
+    private static async Task<string?> FindClusterProblemAsync(MilenaClient client, string topic, TimeProvider time, CancellationToken cancellation)
     {
         var hasLeader = true;
-        var brokerResponds = RespondsAsync(
+        var brokerResponds = IsAnsweredInTimeAsync(
             ending => client.Admin.DescribeClusterAsync(cancellation: ending), time, cancellation);
-        var controllerResponds = RespondsAsync(ending => client.Admin.DescribeQuorumAsync(ending), time, cancellation);
-        await Task.WhenAll(brokerResponds, controllerResponds, RespondsAsync(CheckLeadersAsync, time, cancellation));
+        var controllerResponds = IsAnsweredInTimeAsync(ending => client.Admin.DescribeQuorumAsync(ending), time, cancellation);
+        await Task.WhenAll(brokerResponds, controllerResponds, IsAnsweredInTimeAsync(CheckLeadersAsync, time, cancellation));
         if (!await brokerResponds)
         {
             return "No broker of the cluster responds.";
@@ -74,7 +74,7 @@ internal static class ClusterDiagnosis
     }
 
     /// <summary>Whether the cluster responds in time. An error counts as a response.</summary>
-    private static async Task<bool> RespondsAsync(Func<CancellationToken, Task> request, TimeProvider time, CancellationToken cancellation)
+    private static async Task<bool> IsAnsweredInTimeAsync(Func<CancellationToken, Task> request, TimeProvider time, CancellationToken cancellation)
     {
         using var deadline = new Deadline(RequestTimeout, time, cancellation);
         try

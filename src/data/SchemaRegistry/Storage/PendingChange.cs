@@ -33,7 +33,7 @@ internal sealed class PendingChange(Func<RegistryState, IReadOnlyList<KeyValuePa
     }
 
     /// <returns>False if the change is withdrawn. Its records must not be sent then.</returns>
-    public bool TrySend()
+    public bool TryMarkSent()
     {
         lock (_lock)
         {

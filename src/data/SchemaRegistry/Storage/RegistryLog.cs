@@ -30,8 +30,8 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     private const int MaxWaitAfterRaceMs = 5;
 
     private readonly RegistryOptions _options;
-    private readonly SharedCall<RegistryState> _looks;
-    private readonly SharedCall<RegistryState?> _newest;
+    private readonly SharedCall<RegistryState> _sharedCatchUp;
+    private readonly SharedCall<RegistryState?> _sharedNewestRead;
 
     /// <summary>Bounded by the number of open requests, because each waits for its change.</summary>
     private readonly Channel<PendingChange> _changes = Channel.CreateUnbounded<PendingChange>(new UnboundedChannelOptions { SingleReader = true });
@@ -39,24 +39,24 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     /// <summary>A field, so that its changes outlive a failure of the loop that writes them.</summary>
     private readonly ChangeGroup _group = new();
 
-    private readonly SemaphoreSlim _writing = new(1);
-    private readonly SemaphoreSlim _moving = new(1);
+    private readonly SemaphoreSlim _writeLock = new(1);
+    private readonly SemaphoreSlim _readerSwitchLock = new(1);
     private readonly CancellationTokenSource _stopping = new();
     private readonly StartupGate _startup = new();
     private MilenaClient? _client;
     private Task _running = Task.CompletedTask;
     private bool _createsTopic;
-    private Task _retired = Task.CompletedTask;
+    private Task _oldReaderDisposals = Task.CompletedTask;
     private volatile Source _source = new(null, null);
-    private volatile TaskCompletionSource _woken = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private volatile bool _isSilent;
+    private volatile TaskCompletionSource _watchWakeUp = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile bool _isClusterUnresponsive;
 
     public RegistryLog(RegistryOptions options, ILogger logger)
     {
         _options = options;
         Logger = logger;
-        _looks = new(CheckAsync);
-        _newest = new(ReadUnlessSilentAsync);
+        _sharedCatchUp = new(CatchUpWithTimeoutAsync);
+        _sharedNewestRead = new(ReadIfClusterRespondsAsync);
     }
 
     public ILogger Logger { get; }
@@ -76,7 +76,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         _createsTopic = createTopic;
         var loop = SupervisedLoop.Restarts((error, pause) => LoopFailed(Logger, error, _options.Topic, pause));
         _running = Task.WhenAll(
-            loop.Start(WatchAsync, _stopping.Token), loop.On(ServiceThreads.Scheduler).Start(WriteChangesAsync, _stopping.Token));
+            loop.Start(WatchTopicAsync, _stopping.Token), loop.On(ServiceThreads.Scheduler).Start(WriteChangesAsync, _stopping.Token));
     }
 
     /// <summary>Waits until the registry is open.</summary>
@@ -101,24 +101,24 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     public async ValueTask<RegistryState> ReadAsync(CancellationToken cancellation, bool neverFromMemory = false)
     {
         await _startup.WaitAsync(_options, cancellation);
-        if (!neverFromMemory && _isSilent)
+        if (!neverFromMemory && _isClusterUnresponsive)
         {
             return State;
         }
 
         try
         {
-            return await _looks.JoinAsync().WaitAsync(cancellation);
+            return await _sharedCatchUp.JoinAsync().WaitAsync(cancellation);
         }
         catch (Exception e)
             when (IsClusterFailure(e) && !cancellation.IsCancellationRequested && !_stopping.IsCancellationRequested)
         {
             var reason = e is OperationCanceledException ? "The cluster does not respond." : e.Message;
-            if (!_isSilent)
+            if (!_isClusterUnresponsive)
             {
-                _isSilent = true;
+                _isClusterUnresponsive = true;
                 ReadsFromMemory(Logger, _options.Topic, reason);
-                _woken.TrySetResult();
+                _watchWakeUp.TrySetResult();
             }
 
             if (neverFromMemory)
@@ -131,7 +131,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     }
 
     /// <summary>As <see cref="ReadAsync"/>, but null if the cluster does not respond. Concurrent callers share one task.</summary>
-    public Task<RegistryState?> TryReadNewestAsync() => _newest.JoinAsync();
+    public Task<RegistryState?> TryReadNewestAsync() => _sharedNewestRead.JoinAsync();
 
     /// <summary>
     /// Decides on the newest state and writes the resulting records. Decides again if another registry has written in the meantime.
@@ -191,7 +191,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         await _stopping.CancelAsync();
         await _running;
         _startup.Cancel();
-        await _retired;
+        await _oldReaderDisposals;
         if (_source.Reader is { } reader)
         {
             await reader.DisposeAsync();
@@ -201,9 +201,9 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     private static bool IsClusterFailure(Exception error) =>
         error is ClientException or TimeoutException or OperationCanceledException;
 
-    private async Task<RegistryState?> ReadUnlessSilentAsync()
+    private async Task<RegistryState?> ReadIfClusterRespondsAsync()
     {
-        if (_isSilent)
+        if (_isClusterUnresponsive)
         {
             return null;
         }
@@ -219,7 +219,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         }
     }
 
-    private async Task<RegistryState> CheckAsync()
+    private async Task<RegistryState> CatchUpWithTimeoutAsync()
     {
         using var deadline = new Deadline(ReadTimeout, _options.Time, _stopping.Token);
         return await CatchUpAsync(deadline.Token);
@@ -240,18 +240,18 @@ internal sealed partial class RegistryLog : IAsyncDisposable
             // Let the requests that wait for a thread join first.
             await Task.Yield();
             _stopping.Token.ThrowIfCancellationRequested();
-            _group.Take(_changes.Reader);
+            _group.BeginRound(_changes.Reader);
             using var deadline = new Deadline(_options.WriteTimeout, _options.Time, _stopping.Token);
             try
             {
-                var hasWon = await ClusterDiagnosis.EndEarlyAsync(_client!, _options, WriteGroupAsync, deadline.Token);
+                var hasWon = await ClusterDiagnosis.RunWithDiagnosisAsync(_client!, _options, WriteGroupAsync, deadline.Token);
                 lostRaces = hasWon ? 0 : lostRaces + 1;
             }
             catch (Exception e)
             {
                 _group.Fail(e);
                 lostRaces = 0;
-                if (e is not OperationCanceledException && RegistryErrors.Of(e) is null)
+                if (e is not OperationCanceledException && RegistryErrors.FromException(e) is null)
                 {
                     throw;
                 }
@@ -265,11 +265,11 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     /// <returns>False if another registry wrote first.</returns>
     private async Task<bool> WriteGroupAsync(CancellationToken cancellation)
     {
-        await _writing.WaitAsync(cancellation);
+        await _writeLock.WaitAsync(cancellation);
         try
         {
-            var reader = await FindReaderAsync(cancellation);
-            var state = reader is null ? State : await LoadAsync(reader, cancellation);
+            var reader = await GetOrReplaceReaderAsync(cancellation);
+            var state = reader is null ? State : await CatchUpAndRestoreAsync(reader, cancellation);
             var records = _group.Decide(state, reader?.MaxGroupBytes);
             if (reader is null)
             {
@@ -292,7 +292,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         }
         finally
         {
-            _writing.Release();
+            _writeLock.Release();
         }
     }
 
@@ -304,7 +304,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
 
     private async Task<RegistryState> CatchUpAsync(CancellationToken cancellation)
     {
-        if (await FindReaderAsync(cancellation) is not { } reader)
+        if (await GetOrReplaceReaderAsync(cancellation) is not { } reader)
         {
             return State;
         }
@@ -314,19 +314,19 @@ internal sealed partial class RegistryLog : IAsyncDisposable
             return await reader.CatchUpAsync(cancellation);
         }
 
-        await _writing.WaitAsync(cancellation);
+        await _writeLock.WaitAsync(cancellation);
         try
         {
-            return await LoadAsync(reader, cancellation);
+            return await CatchUpAndRestoreAsync(reader, cancellation);
         }
         finally
         {
-            _writing.Release();
+            _writeLock.Release();
         }
     }
 
-    /// <summary>Reads to the end, and writes back the contents of a deleted topic. The caller must hold <see cref="_writing"/>.</summary>
-    private async Task<RegistryState> LoadAsync(SchemasTopicFollower reader, CancellationToken cancellation)
+    /// <summary>Reads to the end, and writes back the contents of a deleted topic. The caller must hold <see cref="_writeLock"/>.</summary>
+    private async Task<RegistryState> CatchUpAndRestoreAsync(SchemasTopicFollower reader, CancellationToken cancellation)
     {
         while (true)
         {
@@ -336,7 +336,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
                 return state;
             }
 
-            var missing = WriteBack.Of(lost, state);
+            var missing = WriteBack.Compute(lost, state);
             var effectiveRecords = await reader.AppendAsync(state, missing.Records, cancellation);
             if (effectiveRecords != missing.Records.Count)
             {
@@ -353,29 +353,29 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     }
 
     /// <returns>The reader of the current topic. Null if there is no topic, and nothing to write back to one.</returns>
-    private async Task<SchemasTopicFollower?> FindReaderAsync(CancellationToken cancellation)
+    private async Task<SchemasTopicFollower?> GetOrReplaceReaderAsync(CancellationToken cancellation)
     {
-        var topicId = await SchemasTopic.FindAsync(_client!, _options.Topic, cancellation);
+        var topicId = await SchemasTopic.FindIdAsync(_client!, _options.Topic, cancellation);
         var currentReader = _source.Reader;
-        if (Reads(currentReader, topicId))
+        if (IsReaderCurrent(currentReader, topicId))
         {
             return currentReader;
         }
 
-        await _moving.WaitAsync(cancellation);
+        await _readerSwitchLock.WaitAsync(cancellation);
         try
         {
-            topicId = await SchemasTopic.FindAsync(_client!, _options.Topic, cancellation);
+            topicId = await SchemasTopic.FindIdAsync(_client!, _options.Topic, cancellation);
             var reader = _source.Reader;
             var knownState = _source.State;
             if (topicId is null && !knownState.IsEmpty)
             {
                 await SchemasTopic.CreateAsync(_client!, _options, cancellation);
-                topicId = await SchemasTopic.FindAsync(_client!, _options.Topic, cancellation)
-                    ?? throw StateTopics.NotKnownEverywhere(_options.Topic);
+                topicId = await SchemasTopic.FindIdAsync(_client!, _options.Topic, cancellation)
+                    ?? throw StateTopics.CreateNotPropagatedError(_options.Topic);
             }
 
-            if (Reads(reader, topicId))
+            if (IsReaderCurrent(reader, topicId))
             {
                 return reader;
             }
@@ -385,7 +385,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
             {
                 await SchemasTopic.RequireUsableAsync(_client!, _options.Topic, isReplaced: reader is not null, cancellation);
                 var maxBytes = await FindMaxBytesAsync(cancellation);
-                newReader = new SchemasTopicFollower(_client!, id, maxBytes, _options, Logger, Settle);
+                newReader = new SchemasTopicFollower(_client!, id, maxBytes, _options, Logger, RequestUnsettledKeyRewrite);
             }
 
             var lostState = knownState.IsEmpty ? null : knownState;
@@ -397,38 +397,38 @@ internal sealed partial class RegistryLog : IAsyncDisposable
                     Replaced(Logger, _options.Topic, knownState.Subjects.Count);
                 }
 
-                _retired = Task.WhenAll(_retired, reader.DisposeAsync().AsTask());
+                _oldReaderDisposals = Task.WhenAll(_oldReaderDisposals, reader.DisposeAsync().AsTask());
             }
 
             return _source.Reader;
         }
         finally
         {
-            _moving.Release();
+            _readerSwitchLock.Release();
         }
     }
 
-    private static bool Reads(SchemasTopicFollower? reader, Guid? topicId) => topicId == reader?.TopicId && reader?.Ended.IsCompleted != true;
+    private static bool IsReaderCurrent(SchemasTopicFollower? reader, Guid? topicId) => topicId == reader?.TopicId && reader?.Ended.IsCompleted != true;
 
     /// <summary>Opens the registry and then keeps checking its topic: periodically, and at once after a read got no response.</summary>
-    private async Task WatchAsync()
+    private async Task WatchTopicAsync()
     {
         var backoff = MinRetryBackoff;
         while (true)
         {
-            _woken = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _watchWakeUp = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             var isHealthy = await TryCatchUpAsync(_createsTopic, backoff);
             if (isHealthy)
             {
                 _createsTopic = false;
                 backoff = MinRetryBackoff;
                 var nextCheck = Task.Delay(WatchInterval, _options.Time, _stopping.Token);
-                await Task.WhenAny(nextCheck, _woken.Task, _source.Reader?.Ended ?? nextCheck);
+                await Task.WhenAny(nextCheck, _watchWakeUp.Task, _source.Reader?.Ended ?? nextCheck);
             }
             else
             {
                 backoff = backoff * 2 < MaxRetryBackoff ? backoff * 2 : MaxRetryBackoff;
-                await Task.WhenAny(Task.Delay(backoff, _stopping.Token), _woken.Task);
+                await Task.WhenAny(Task.Delay(backoff, _stopping.Token), _watchWakeUp.Task);
             }
 
             _stopping.Token.ThrowIfCancellationRequested();
@@ -438,16 +438,16 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     private async Task<bool> TryCatchUpAsync(bool createTopic, TimeSpan pause)
     {
         // Use a short timeout while the cluster is silent: this request may hang on a dead connection when new ones would succeed.
-        var timeout = _isSilent ? ReadTimeout : _options.WriteTimeout;
+        var timeout = _isClusterUnresponsive ? ReadTimeout : _options.WriteTimeout;
         using var deadline = new Deadline(timeout, _options.Time, _stopping.Token);
         try
         {
-            var state = await ClusterDiagnosis.EndEarlyAsync(
+            var state = await ClusterDiagnosis.RunWithDiagnosisAsync(
                 _client!,
                 _options,
                 async ending =>
                 {
-                    if (createTopic && await SchemasTopic.FindAsync(_client!, _options.Topic, ending) is null)
+                    if (createTopic && await SchemasTopic.FindIdAsync(_client!, _options.Topic, ending) is null)
                     {
                         await SchemasTopic.CreateAsync(_client!, _options, ending);
                     }
@@ -455,9 +455,9 @@ internal sealed partial class RegistryLog : IAsyncDisposable
                     return await CatchUpAsync(ending);
                 },
                 deadline.Token);
-            if (_isSilent)
+            if (_isClusterUnresponsive)
             {
-                _isSilent = false;
+                _isClusterUnresponsive = false;
                 ReadsAgain(Logger, _options.Topic);
             }
 
@@ -490,15 +490,15 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     }
 
     /// <summary>Asks for a round, which corrects the unsettled keys. The registry that lost the race does this too, unless it has stopped.</summary>
-    private void Settle() => _changes.Writer.TryWrite(new PendingChange(_ => []));
+    private void RequestUnsettledKeyRewrite() => _changes.Writer.TryWrite(new PendingChange(_ => []));
 
     /// <param name="Reader">Null while there is no topic.</param>
     /// <param name="Lost">The contents of a deleted topic, until they are written back to the current one.</param>
     private sealed record Source(SchemasTopicFollower? Reader, RegistryState? Lost)
     {
-        private static readonly RegistryState Nothing = new();
+        private static readonly RegistryState EmptyState = new();
 
-        public RegistryState State => Lost ?? Reader?.State ?? Nothing;
+        public RegistryState State => Lost ?? Reader?.State ?? EmptyState;
     }
 
     [LoggerMessage(Level = LogLevel.Error, Message = "The schema registry has failed to use the topic {Topic}, and goes on in {Pause}")]

@@ -56,35 +56,35 @@ internal sealed record RegistryState
     public IEnumerable<SchemaReference> ReferencesOf(SchemaVersion version) =>
         (version.References ?? [])
             .Select(reference =>
-                WithNumber(version.Subject, reference) with { Subject = SubjectName.FromWithin(version.Subject, reference.Subject) });
+                PinReferenceVersion(version.Subject, reference) with { Subject = SubjectName.ResolveRelativeTo(version.Subject, reference.Subject) });
 
     /// <summary>
     /// Replaces "latest" in a reference by the current version number. Otherwise the meaning of a schema would change later, and
     /// references could form a cycle.
     /// </summary>
     /// <param name="subject">The subject of the referencing schema.</param>
-    public SchemaReference WithNumber(string subject, SchemaReference reference)
+    public SchemaReference PinReferenceVersion(string subject, SchemaReference reference)
     {
         if (reference.Version != LatestVersion)
         {
             return reference;
         }
 
-        var latest = LiveVersionsOf(SubjectName.FromWithin(subject, reference.Subject)).LastOrDefault();
+        var latest = LiveVersionsOf(SubjectName.ResolveRelativeTo(subject, reference.Subject)).LastOrDefault();
         return reference with { Version = latest?.Version ?? LatestVersion };
     }
 
     /// <summary>The context and id of a schema. The default context is preferred.</summary>
-    public ContextId? IdOf(Guid guid) => IdOf(guid, SubjectName.DefaultContext) ?? IdsOf(guid).Cast<ContextId?>().FirstOrDefault();
+    public ContextId? FindId(Guid guid) => FindId(guid, SubjectName.DefaultContext) ?? FindIds(guid).Cast<ContextId?>().FirstOrDefault();
 
     /// <summary>The id of a schema in each context that has it.</summary>
-    public IEnumerable<ContextId> IdsOf(Guid guid) =>
-        HighestIds.Keys.Order(StringComparer.Ordinal).Select(context => IdOf(guid, context)).OfType<ContextId>();
+    public IEnumerable<ContextId> FindIds(Guid guid) =>
+        HighestIds.Keys.Order(StringComparer.Ordinal).Select(context => FindId(guid, context)).OfType<ContextId>();
 
     public int NextId(string context) => HighestIds.GetValueOrDefault(context) + 1;
 
     /// <summary>A setting for a subject, from the nearest level that has a value.</summary>
-    public T? InScope<T>(string? subject, Func<string, T?> getSetting)
+    public T? FindNearestSetting<T>(string? subject, Func<string, T?> getSetting)
     {
         foreach (var level in SubjectName.LevelsOf(subject ?? ""))
         {
@@ -98,25 +98,25 @@ internal sealed record RegistryState
     }
 
     /// <summary>The subject that requests for a name are about: the setting <c>alias</c> may name another one.</summary>
-    public string Resolve(string subject)
+    public string ResolveAlias(string subject)
     {
         if (Configs.TryGetValue(subject, out var config) && config.Alias is { Length: > 0 } alias)
         {
-            return SubjectName.FromWithin(subject, alias);
+            return SubjectName.ResolveRelativeTo(subject, alias);
         }
 
         return subject;
     }
 
     /// <summary>The value that the topic should hold last under a key; null for a tombstone.</summary>
-    public byte[]? ValueOf(RecordKey key) => key.KeyType switch
+    public byte[]? SerializeValue(RecordKey key) => key.KeyType switch
     {
         RecordKey.Schema when VersionsOf(key.Subject!).TryGetValue(key.Version!.Value, out var version) =>
             ToBytes(version),
         RecordKey.Config when Configs.TryGetValue(key.Subject ?? "", out var config) => ToBytes(config),
         RecordKey.Mode when Modes.TryGetValue(key.Subject ?? "", out var mode) => ToBytes(mode),
         RecordKey.Noop => ToBytes(new UsedIds(HighestIds)),
-        RecordKey.Kek or RecordKey.Dek => Keys.ValueOf(key),
+        RecordKey.Kek or RecordKey.Dek => Keys.SerializeValue(key),
         _ => null,
     };
 
@@ -130,7 +130,7 @@ internal sealed record RegistryState
 
     /// <summary>The state after one more record.</summary>
     /// <exception cref="JsonException">The value is not what its key says.</exception>
-    public RegistryState After(RecordKey key, byte[]? value) => key.KeyType switch
+    public RegistryState ApplyRecord(RecordKey key, byte[]? value) => key.KeyType switch
     {
         RecordKey.Schema when key is { Subject: { } subject, Version: { } version } =>
             ApplySchemaRecord(new SubjectVersion(subject, version), value),
@@ -138,13 +138,13 @@ internal sealed record RegistryState
             this with { Configs = ApplySettingRecord(Configs, key, value, RegistryJson.Relaxed.SubjectConfig) },
         RecordKey.Mode =>
             this with { Modes = ApplySettingRecord(Modes, key, value, RegistryJson.Relaxed.SubjectMode) },
-        RecordKey.DeleteSubject when value is not null => WithDeleted(Read(value, RegistryJson.Relaxed.DeletedSubject)),
-        RecordKey.Noop when value is { Length: > 0 } => WithUsed(Read(value, RegistryJson.Relaxed.UsedIds)),
-        RecordKey.Kek or RecordKey.Dek => this with { Keys = Keys.After(key, value) },
+        RecordKey.DeleteSubject when value is not null => SoftDeleteVersions(DeserializeValue(value, RegistryJson.Relaxed.DeletedSubject)),
+        RecordKey.Noop when value is { Length: > 0 } => RaiseHighestIds(DeserializeValue(value, RegistryJson.Relaxed.UsedIds)),
+        RecordKey.Kek or RecordKey.Dek => this with { Keys = Keys.ApplyRecord(key, value) },
         _ => this,
     };
 
-    private ContextId? IdOf(Guid guid, string context)
+    private ContextId? FindId(Guid guid, string context)
     {
         for (var i = 0; i < SchemaTypes.All.Count; i++)
         {
@@ -157,7 +157,7 @@ internal sealed record RegistryState
         return null;
     }
 
-    private static T Read<T>(byte[] value, JsonTypeInfo<T> type)
+    private static T DeserializeValue<T>(byte[] value, JsonTypeInfo<T> type)
         where T : class => JsonSerializer.Deserialize(value, type) ?? throw new JsonException("It is null.");
 
     private static ImmutableDictionary<string, T> ApplySettingRecord<T>(
@@ -165,18 +165,18 @@ internal sealed record RegistryState
         where T : class
     {
         var level = key.Subject ?? "";
-        return value is null ? levels.Remove(level) : levels.SetItem(level, Read(value, type));
+        return value is null ? levels.Remove(level) : levels.SetItem(level, DeserializeValue(value, type));
     }
 
     private RegistryState ApplySchemaRecord(SubjectVersion key, byte[]? value)
     {
-        var state = Without(key);
+        var state = RemoveVersion(key);
         if (value is null)
         {
             return state;
         }
 
-        var version = Read(value, RegistryJson.Relaxed.SchemaVersion);
+        var version = DeserializeValue(value, RegistryJson.Relaxed.SchemaVersion);
         return state.AddVersion(version with { Subject = key.Subject, Version = key.Version });
     }
 
@@ -199,7 +199,7 @@ internal sealed record RegistryState
         };
     }
 
-    private RegistryState Without(SubjectVersion key)
+    private RegistryState RemoveVersion(SubjectVersion key)
     {
         if (!VersionsOf(key.Subject).TryGetValue(key.Version, out var version))
         {
@@ -219,18 +219,18 @@ internal sealed record RegistryState
         return this with { Subjects = subjects, ById = byId, Ids = ids };
     }
 
-    private RegistryState WithDeleted(DeletedSubject deleted)
+    private RegistryState SoftDeleteVersions(DeletedSubject deleted)
     {
         var state = this;
         foreach (var version in LiveVersionsOf(deleted.Subject).Where(version => version.Version <= deleted.Version))
         {
-            state = state.Without(version.Key).AddVersion(version with { Deleted = true });
+            state = state.RemoveVersion(version.Key).AddVersion(version with { Deleted = true });
         }
 
         return state;
     }
 
-    private RegistryState WithUsed(UsedIds used)
+    private RegistryState RaiseHighestIds(UsedIds used)
     {
         var highestIds = HighestIds;
         foreach (var (context, id) in used.HighestIds)

@@ -27,12 +27,12 @@ internal sealed class SchemaGuid : IDisposable
     public static Guid Of(SchemaVersion version)
     {
         using var hasher = new SchemaGuid();
-        hasher.Add(version.RegisteredText ?? version.Schema);
+        hasher.AddString(version.RegisteredText ?? version.Schema);
         Span<byte> number = stackalloc byte[sizeof(int)];
         foreach (var reference in version.References ?? [])
         {
-            hasher.Add(reference.Name);
-            hasher.Add(reference.Subject);
+            hasher.AddString(reference.Name);
+            hasher.AddString(reference.Subject);
             BinaryPrimitives.WriteInt32BigEndian(number, reference.Version);
             hasher._hash.AppendData(number);
         }
@@ -71,13 +71,13 @@ internal sealed class SchemaGuid : IDisposable
             AddRules(ruleSet, "migrationRules");
             AddRules(ruleSet, "domainRules");
             AddRules(ruleSet, "encodingRules");
-            AddText(ruleSet, "enableAt");
+            AddProperty(ruleSet, "enableAt");
         }
 
         return new Guid(_hash.GetHashAndReset(), bigEndian: true);
     }
 
-    private void Add(string text) => _hash.AppendData(Encoding.UTF8.GetBytes(text));
+    private void AddString(string text) => _hash.AppendData(Encoding.UTF8.GetBytes(text));
 
     private void AddRules(JsonElement rules, string name)
     {
@@ -88,16 +88,16 @@ internal sealed class SchemaGuid : IDisposable
 
         foreach (var rule in list.EnumerateArray().Where(rule => rule.ValueKind == JsonValueKind.Object))
         {
-            AddText(rule, "name");
-            AddText(rule, "doc");
-            AddText(rule, "kind", defaultValue: "TRANSFORM");
-            AddText(rule, "mode", defaultValue: "WRITEREAD");
-            AddText(rule, "type");
+            AddProperty(rule, "name");
+            AddProperty(rule, "doc");
+            AddProperty(rule, "kind", defaultValue: "TRANSFORM");
+            AddProperty(rule, "mode", defaultValue: "WRITEREAD");
+            AddProperty(rule, "type");
             AddSet(rule, "tags");
             AddMap(rule, "params");
-            AddText(rule, "expr");
-            AddText(rule, "onSuccess");
-            AddText(rule, "onFailure");
+            AddProperty(rule, "expr");
+            AddProperty(rule, "onSuccess");
+            AddProperty(rule, "onFailure");
             if (rule.TryGetProperty("disabled", out var disabled) && disabled.ValueKind == JsonValueKind.True)
             {
                 _hash.AppendData([1]);
@@ -105,10 +105,10 @@ internal sealed class SchemaGuid : IDisposable
         }
     }
 
-    private void AddText(JsonElement parent, string name, string defaultValue = "")
+    private void AddProperty(JsonElement parent, string name, string defaultValue = "")
     {
         var hasValue = parent.TryGetProperty(name, out var value) && value.ValueKind != JsonValueKind.Null;
-        Add(hasValue ? value.ToString() : defaultValue);
+        AddString(hasValue ? value.ToString() : defaultValue);
     }
 
     private void AddSet(JsonElement parent, string name)
@@ -123,7 +123,7 @@ internal sealed class SchemaGuid : IDisposable
     {
         foreach (var text in set.EnumerateArray().Select(value => value.ToString()).Distinct().Order(StringComparer.Ordinal))
         {
-            Add(text);
+            AddString(text);
         }
     }
 
@@ -136,14 +136,14 @@ internal sealed class SchemaGuid : IDisposable
 
         foreach (var property in map.EnumerateObject().OrderBy(property => property.Name, StringComparer.Ordinal))
         {
-            Add(property.Name);
+            AddString(property.Name);
             if (property.Value.ValueKind == JsonValueKind.Array)
             {
                 AddSet(property.Value);
             }
             else
             {
-                Add(property.Value.ToString());
+                AddString(property.Value.ToString());
             }
         }
     }

@@ -7,14 +7,14 @@ namespace Milena.SchemaRegistry.Storage;
 internal static class SchemasTopic
 {
     /// <returns>The topic's id, which is empty in clusters that have no such ids; null where there is no topic.</returns>
-    public static async Task<Guid?> FindAsync(MilenaClient client, string topic, CancellationToken cancellation) =>
+    public static async Task<Guid?> FindIdAsync(MilenaClient client, string topic, CancellationToken cancellation) =>
         (await StateTopics.FindAsync(client.Admin, topic, cancellation))?.Id;
 
     /// <param name="isReplaced">Whether the topic replaces a deleted one.</param>
     /// <exception cref="ClientException">No registry can use the topic as it is.</exception>
     public static async Task RequireUsableAsync(MilenaClient client, string topic, bool isReplaced, CancellationToken cancellation)
     {
-        var description = await StateTopics.OnceKnownAsync(() => client.Admin.DescribeTopicAsync(topic, cancellation: cancellation), cancellation);
+        var description = await StateTopics.RetryWhileTopicUnknownAsync(() => client.Admin.DescribeTopicAsync(topic, cancellation: cancellation), cancellation);
         if (description.Partitions.Count != 1)
         {
             throw new ClientException(
@@ -34,7 +34,7 @@ internal static class SchemasTopic
     /// <summary>The largest record that the topic takes; null where the cluster does not say.</summary>
     public static async Task<int?> FindMaxBytesAsync(MilenaClient client, string topic, CancellationToken cancellation)
     {
-        var configs = await StateTopics.OnceKnownAsync(
+        var configs = await StateTopics.RetryWhileTopicUnknownAsync(
             () => client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation), cancellation);
         var value = configs.GetValueOrDefault("max.message.bytes")?.Value;
         return int.TryParse(value, out var bytes) ? bytes : null;

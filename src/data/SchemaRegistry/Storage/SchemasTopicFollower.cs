@@ -9,13 +9,13 @@ namespace Milena.SchemaRegistry.Storage;
 internal sealed partial class SchemasTopicFollower : IAsyncDisposable
 {
     private readonly ILogger _logger;
-    private readonly Action _unsettled;
+    private readonly Action _onUnsettledKey;
     private readonly TopicPartition _partition;
     private readonly TopicReplay _replay;
     private readonly Producer _producer;
     private readonly TopicFollower<byte[]> _follower;
     private volatile RegistryState _state = new();
-    private int _unsettledKeys;
+    private int _unsettledKeyCount;
 
     /// <param name="topicId">Empty in clusters without topic ids.</param>
     /// <param name="maxBytes">The largest record that the topic takes.</param>
@@ -26,14 +26,14 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
     {
         MaxGroupBytes = maxBytes / 4;
         _logger = logger;
-        _unsettled = unsettled;
+        _onUnsettledKey = unsettled;
         _partition = new TopicPartition(options.Topic, 0);
         _replay = new TopicReplay(topicId);
         _producer = client.CreateProducer(
             new ProducerOptions { Linger = TimeSpan.Zero, MaxRequestBytes = options.MaxRecordBytes, DeliveryTimeout = options.WriteTimeout });
-        var followOptions = new FollowOptions<byte[]>(options.Topic, Apply)
+        var followOptions = new FollowOptions<byte[]>(options.Topic, ApplyRecord)
         {
-            Moved = positions => Publish(positions[_partition]),
+            Moved = positions => PublishState(positions[_partition]),
             Failed = (error, _) => CannotRead(logger, error is ClientException ? null : error, _partition, error.Message),
             MaxBackoff = options.RetryBackoff,
             IsOrdered = true,
@@ -59,7 +59,7 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
     /// <exception cref="ClientException">The topic does not respond, or there is another one of its name.</exception>
     public async Task<RegistryState> CatchUpAsync(CancellationToken cancellation)
     {
-        var endOffsets = await _follower.EndsAsync(pastOpenTransactions: true, cancellation);
+        var endOffsets = await _follower.GetEndOffsetsAsync(pastOpenTransactions: true, cancellation);
         await _follower.WaitAsync(endOffsets, cancellation);
         return _state;
     }
@@ -76,15 +76,15 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
         // First rewrite the true values of unsettled keys, unless one of the new records has the same key.
         var corrections = _replay.Unsettled
             .Except(records.Select(record => record.Key))
-            .Select(key => KeyValuePair.Create(key, state.ValueOf(key)));
+            .Select(key => KeyValuePair.Create(key, state.SerializeValue(key)));
         var batch = corrections.Concat(records).ToList();
         if (batch.Count == 0)
         {
             return 0;
         }
 
-        var positions = await _follower.UnlessEndedAsync(
-            ending => Task.WhenAll(batch.Select((record, index) => SendAsync(record.Key, record.Value, state.NextOffset + index, ending))),
+        var positions = await _follower.RunUnlessEndedAsync(
+            ending => Task.WhenAll(batch.Select((record, index) => SendRecordAsync(record.Key, record.Value, state.NextOffset + index, ending))),
             cancellation);
         await _follower.WaitAsync([new(_partition, positions[^1].Offset + 1)], cancellation);
         var atExpectedOffsets = positions.TakeWhile((position, index) => position.Offset == state.NextOffset + index);
@@ -100,11 +100,11 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
         await _producer.DisposeAsync();
     }
 
-    private Task<RecordPosition> SendAsync(RecordKey key, byte[]? value, long expectedOffset, CancellationToken cancellation) =>
+    private Task<RecordPosition> SendRecordAsync(RecordKey key, byte[]? value, long expectedOffset, CancellationToken cancellation) =>
         _producer.SendAsync(
-            _partition.Topic, _replay.BytesOf(key), value, [_replay.HeaderFor(expectedOffset)], _partition.Partition, null, cancellation).AsTask();
+            _partition.Topic, _replay.GetKeyBytes(key), value, [_replay.CreateExpectedOffsetHeader(expectedOffset)], _partition.Partition, null, cancellation).AsTask();
 
-    private void Apply(ConsumedRecord<byte[], byte[]> record)
+    private void ApplyRecord(ConsumedRecord<byte[], byte[]> record)
     {
         var problem = _replay.Apply(record);
         if (problem is not null)
@@ -113,15 +113,15 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
         }
     }
 
-    private void Publish(long nextOffset)
+    private void PublishState(long nextOffset)
     {
         _replay.MoveTo(nextOffset);
         _state = _replay.State;
-        var previousCount = _unsettledKeys;
-        _unsettledKeys = _replay.Unsettled.Count;
-        if (_unsettledKeys > previousCount)
+        var previousCount = _unsettledKeyCount;
+        _unsettledKeyCount = _replay.Unsettled.Count;
+        if (_unsettledKeyCount > previousCount)
         {
-            _unsettled();
+            _onUnsettledKey();
         }
     }
 

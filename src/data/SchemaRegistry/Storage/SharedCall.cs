@@ -4,16 +4,16 @@ namespace Milena.SchemaRegistry.Storage;
 internal sealed class SharedCall<T>(Func<Task<T>> call)
 {
     private readonly Lock _lock = new();
-    private Task _last = Task.CompletedTask;
-    private Task<T>? _next;
+    private Task _latestCall = Task.CompletedTask;
+    private Task<T>? _pendingCall;
 
     public Task<T> JoinAsync()
     {
         lock (_lock)
         {
-            _next ??= CallAfterAsync(_last);
-            _last = _next;
-            return _next;
+            _pendingCall ??= CallAfterAsync(_latestCall);
+            _latestCall = _pendingCall;
+            return _pendingCall;
         }
     }
 
@@ -26,7 +26,7 @@ internal sealed class SharedCall<T>(Func<Task<T>> call)
         await Task.Yield();
         lock (_lock)
         {
-            _next = null;
+            _pendingCall = null;
         }
 
         return await call();

@@ -25,14 +25,14 @@ internal sealed class StartupGate
         await result;
     }
 
-    public void Succeed() => Set(result => result.TrySetResult());
+    public void Succeed() => PublishResult(result => result.TrySetResult());
 
     /// <summary>Records a failed attempt. A later one may still succeed.</summary>
-    public void Fail(Exception reason) => Set(result => result.TrySetException(reason));
+    public void Fail(Exception reason) => PublishResult(result => result.TrySetException(reason));
 
     public void Cancel() => _result.TrySetCanceled();
 
-    private void Set(Func<TaskCompletionSource, bool> tryComplete)
+    private void PublishResult(Func<TaskCompletionSource, bool> tryComplete)
     {
         if (!tryComplete(_result))
         {

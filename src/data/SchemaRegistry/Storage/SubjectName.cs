@@ -11,17 +11,17 @@ internal static class SubjectName
     /// <summary>Stands for every context where a prefix is asked for.</summary>
     public const string AnyContext = ":*:";
 
-    private const string Prefix = ":.";
+    private const string ContextPrefix = ":.";
 
-    public static string ContextOf(string subject) => Split(subject).Context;
+    public static string ContextOf(string subject) => SplitContextAndName(subject).Context;
 
-    public static string WithoutContext(string subject) => Split(subject).Name;
+    public static string WithoutContext(string subject) => SplitContextAndName(subject).Name;
 
     /// <summary>Where settings for a subject are looked up: its own, those of its context, and those of all contexts.</summary>
     /// <param name="subject">Or a context; empty for the default one.</param>
     public static IEnumerable<string> LevelsOf(string subject)
     {
-        var (context, _) = Split(subject);
+        var (context, _) = SplitContextAndName(subject);
         var contextLevel = context == DefaultContext ? "" : $":{context}:";
         return new[] { subject, contextLevel, AllContexts }.Distinct();
     }
@@ -31,7 +31,7 @@ internal static class SubjectName
     public static bool IsWithin(string subject, string level) => LevelsOf(subject).Contains(level);
 
     /// <summary>Resolves a name that a subject uses for another subject: in the same context, unless the name has its own.</summary>
-    public static string FromWithin(string subject, string other)
+    public static string ResolveRelativeTo(string subject, string other)
     {
         var context = ContextOf(subject);
         return context == DefaultContext ? other : Qualify(context, other);
@@ -42,7 +42,7 @@ internal static class SubjectName
     /// <exception cref="Http.RejectedException">The context's name has a colon.</exception>
     public static string Qualify(string? context, string subject)
     {
-        if (context is not null && !subject.StartsWith(Prefix, StringComparison.Ordinal))
+        if (context is not null && !subject.StartsWith(ContextPrefix, StringComparison.Ordinal))
         {
             context = context.Trim(':');
             if (context.Contains(':'))
@@ -54,22 +54,22 @@ internal static class SubjectName
             subject = $":{leadingDot}{context}:{subject}";
         }
 
-        var (subjectContext, name) = Split(subject);
+        var (subjectContext, name) = SplitContextAndName(subject);
         return subjectContext == DefaultContext ? name : subject;
     }
 
     public static bool IsValid(string subject)
     {
-        var (context, name) = Split(subject);
+        var (context, name) = SplitContextAndName(subject);
         return name is not ("" or "*") && $":{context}:" != AllContexts && IsValidLevel(subject);
     }
 
     /// <summary>Whether a subject or a context of this name may have settings.</summary>
-    public static bool IsValidLevel(string level) => Split(level).Name is not ("__GLOBAL" or "__EMPTY") && !level.Any(char.IsControl);
+    public static bool IsValidLevel(string level) => SplitContextAndName(level).Name is not ("__GLOBAL" or "__EMPTY") && !level.Any(char.IsControl);
 
-    private static (string Context, string Name) Split(string subject)
+    private static (string Context, string Name) SplitContextAndName(string subject)
     {
-        if (subject.StartsWith(Prefix, StringComparison.Ordinal))
+        if (subject.StartsWith(ContextPrefix, StringComparison.Ordinal))
         {
             var closingColon = subject.IndexOf(':', 1);
             if (closingColon > 0)

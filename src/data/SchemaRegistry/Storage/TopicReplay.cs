@@ -24,10 +24,10 @@ namespace Milena.SchemaRegistry.Storage;
 /// <param name="topicId">The topic that is read.</param>
 internal sealed class TopicReplay(Guid topicId)
 {
-    private const string ExpectedOffset = "milena.offset";
+    private const string ExpectedOffsetHeader = "milena.offset";
 
     /// <summary>The bytes of keys that differ from <see cref="RecordKey.ToBytes"/>, as early versions wrote them.</summary>
-    private ImmutableDictionary<RecordKey, byte[]> _foreignKeys = ImmutableDictionary<RecordKey, byte[]>.Empty;
+    private ImmutableDictionary<RecordKey, byte[]> _nonCanonicalKeyBytes = ImmutableDictionary<RecordKey, byte[]>.Empty;
 
     public RegistryState State { get; private set; } = new();
 
@@ -35,9 +35,9 @@ internal sealed class TopicReplay(Guid topicId)
     public ImmutableHashSet<RecordKey> Unsettled { get; private set; } = [];
 
     /// <summary>The bytes under which the topic has a key.</summary>
-    public byte[] BytesOf(RecordKey key) => _foreignKeys.GetValueOrDefault(key) ?? key.ToBytes();
+    public byte[] GetKeyBytes(RecordKey key) => _nonCanonicalKeyBytes.GetValueOrDefault(key) ?? key.ToBytes();
 
-    public KeyValuePair<string, byte[]?> HeaderFor(long offset) => new(ExpectedOffset, Encoding.ASCII.GetBytes($"{topicId:N}:{offset}"));
+    public KeyValuePair<string, byte[]?> CreateExpectedOffsetHeader(long offset) => new(ExpectedOffsetHeader, Encoding.ASCII.GetBytes($"{topicId:N}:{offset}"));
 
     /// <returns>Why the record was left out, where that is worth a line in the log; null otherwise.</returns>
     public string? Apply(ConsumedRecord<byte[], byte[]> record)
@@ -57,7 +57,7 @@ internal sealed class TopicReplay(Guid topicId)
             return "its key is none of a schema registry";
         }
 
-        if (!Counts(record))
+        if (!IsAtExpectedOffset(record))
         {
             Unsettled = Unsettled.Add(key);
             return null;
@@ -66,12 +66,12 @@ internal sealed class TopicReplay(Guid topicId)
         Unsettled = Unsettled.Remove(key);
         if (!keyBytes.AsSpan().SequenceEqual(key.ToBytes()))
         {
-            _foreignKeys = _foreignKeys.SetItem(key, keyBytes);
+            _nonCanonicalKeyBytes = _nonCanonicalKeyBytes.SetItem(key, keyBytes);
         }
 
         try
         {
-            State = State.After(key, value);
+            State = State.ApplyRecord(key, value);
             return null;
         }
         catch (JsonException e)
@@ -80,11 +80,11 @@ internal sealed class TopicReplay(Guid topicId)
         }
     }
 
-    private bool Counts(ConsumedRecord<byte[], byte[]> record)
+    private bool IsAtExpectedOffset(ConsumedRecord<byte[], byte[]> record)
     {
         foreach (var (name, value) in record.Headers)
         {
-            if (name != ExpectedOffset || value is null)
+            if (name != ExpectedOffsetHeader || value is null)
             {
                 continue;
             }

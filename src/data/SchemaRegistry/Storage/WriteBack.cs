@@ -9,9 +9,9 @@ internal sealed record WriteBack(IReadOnlyList<KeyValuePair<RecordKey, byte[]?>>
 {
     /// <param name="earlier">What the registry knew when the earlier topic was deleted.</param>
     /// <param name="present">What the topic holds now. It wins if both have an entry.</param>
-    public static WriteBack Of(RegistryState earlier, RegistryState present)
+    public static WriteBack Compute(RegistryState earlier, RegistryState present)
     {
-        var versions = earlier.Subjects.Values.SelectMany(subject => subject.Values).ToLookup(version => StateOf(version, present));
+        var versions = earlier.Subjects.Values.SelectMany(subject => subject.Values).ToLookup(version => GetPresence(version, present));
         var keys = new List<RecordKey>();
         if (earlier.HighestIds.Any(id => id.Value > present.HighestIds.GetValueOrDefault(id.Key)))
         {
@@ -26,11 +26,11 @@ internal sealed record WriteBack(IReadOnlyList<KeyValuePair<RecordKey, byte[]?>>
         keys.AddRange(missingModes.Select(level => RecordKey.ForLevel(RecordKey.Mode, level)));
         keys.AddRange(missingEncryptionKeys);
 
-        var records = keys.ConvertAll(key => KeyValuePair.Create(key, earlier.ValueOf(key)));
+        var records = keys.ConvertAll(key => KeyValuePair.Create(key, earlier.SerializeValue(key)));
         return new WriteBack(records, versions[Presence.Conflicting].Count());
     }
 
-    private static Presence StateOf(SchemaVersion version, RegistryState present)
+    private static Presence GetPresence(SchemaVersion version, RegistryState present)
     {
         var hasId = present.ById.TryGetValue(new ContextId(SubjectName.ContextOf(version.Subject), version.Id), out var others);
         var isIdTaken = hasId && SchemaFingerprint.Of(others![0]) != SchemaFingerprint.Of(version);

@@ -13,13 +13,13 @@ internal sealed record BrokenField(string Name, string Place, Incompatibility Pr
         var (reader, writer) = check.ReaderIsOlder ? (old, current) : (current, old);
         if (reader is AvroSchema avroReader && writer is AvroSchema avroWriter)
         {
-            return InAvro(new Side(avroReader.Type, ""), new Side(avroWriter.Type, ""), "", check, []);
+            return FindBrokenAvroFields(new Side(avroReader.Type, ""), new Side(avroWriter.Type, ""), "", check, []);
         }
 
         return Incompatibility.Read(reader.FindProblemsReading(writer, check)).Select(problem =>
         {
             var path = problem.Path ?? "";
-            var steps = SchemaLocator.StepsOf(path);
+            var steps = SchemaLocator.SplitPath(path);
             IEnumerable<string> names;
             if (current.Format == SchemaFormat.Protobuf)
             {
@@ -43,10 +43,10 @@ internal sealed record BrokenField(string Name, string Place, Incompatibility Pr
             return step;
         }
 
-        return ProtoName(current, path, step) ?? ProtoName(old, path, step) ?? step;
+        return FindProtobufFieldName(current, path, step) ?? FindProtobufFieldName(old, path, step) ?? step;
     }
 
-    private static string? ProtoName(ParsedSchema schema, string path, string number)
+    private static string? FindProtobufFieldName(ParsedSchema schema, string path, string number)
     {
         if (SchemaLocator.FindLine(isProtobuf: true, schema.CanonicalText, path) is not { } line)
         {
@@ -59,7 +59,7 @@ internal sealed record BrokenField(string Name, string Place, Incompatibility Pr
 
     /// <summary>Follows each problem's path through both schemas, and on into the branch of a union, where a registry's path ends.</summary>
     /// <param name="visited">The pairs that were compared, so that recursive types end.</param>
-    private static IEnumerable<BrokenField> InAvro(Side reader, Side writer, string name, ReadingCheck check, HashSet<(AvroType, AvroType)> visited)
+    private static IEnumerable<BrokenField> FindBrokenAvroFields(Side reader, Side writer, string name, ReadingCheck check, HashSet<(AvroType, AvroType)> visited)
     {
         if (!visited.Add((reader.Type, writer.Type)))
         {
@@ -68,14 +68,14 @@ internal sealed record BrokenField(string Name, string Place, Incompatibility Pr
 
         return Incompatibility.Read(new AvroResolution(check).FindProblems(reader.Type, writer.Type)).SelectMany(problem =>
         {
-            var (readerSide, writerSide, fieldName) = Follow(reader, writer, name, SchemaLocator.StepsOf(problem.Path ?? ""));
+            var (readerSide, writerSide, fieldName) = FollowPath(reader, writer, name, SchemaLocator.SplitPath(problem.Path ?? ""));
             if (problem.Type == "MISSING_UNION_BRANCH")
             {
                 var branch = readerSide.Type.Parts.ToList()
                     .FindIndex(part => AvroResolution.Matches(part, writerSide.Type));
                 if (branch >= 0)
                 {
-                    return InAvro(readerSide.Part(branch), writerSide, fieldName, check, visited);
+                    return FindBrokenAvroFields(readerSide.EnterPart(branch), writerSide, fieldName, check, visited);
                 }
             }
 
@@ -84,7 +84,7 @@ internal sealed record BrokenField(string Name, string Place, Incompatibility Pr
         });
     }
 
-    private static (Side Reader, Side Writer, string Name) Follow(Side reader, Side writer, string name, string[] steps)
+    private static (Side Reader, Side Writer, string Name) FollowPath(Side reader, Side writer, string name, string[] steps)
     {
         switch (steps)
         {
@@ -92,14 +92,14 @@ internal sealed record BrokenField(string Name, string Place, Incompatibility Pr
                 var field = reader.Type.Fields[int.Parse(position, CultureInfo.InvariantCulture)];
                 var writerField = field.Aliases.Prepend(field.Name).Select(writer.Type.FieldsByName.GetValueOrDefault)
                     .FirstOrDefault(avroField => avroField != null);
-                var writerSide = writerField is null ? writer : writer.Field(writerField);
-                return Follow(reader.Field(field), writerSide, $"{name}.{field.Name}".TrimStart('.'), rest);
+                var writerSide = writerField is null ? writer : writer.EnterField(writerField);
+                return FollowPath(reader.EnterField(field), writerSide, $"{name}.{field.Name}".TrimStart('.'), rest);
             case ["type", .. var rest]:
-                return Follow(reader, writer, name, rest);
+                return FollowPath(reader, writer, name, rest);
             case ["items" or "values", .. var rest]:
-                return Follow(reader.Part(0), writer.Part(0), name, rest);
+                return FollowPath(reader.EnterPart(0), writer.EnterPart(0), name, rest);
             case [var step, .. var rest] when int.TryParse(step, CultureInfo.InvariantCulture, out var branch):
-                return Follow(reader, writer.Part(branch), name, rest);
+                return FollowPath(reader, writer.EnterPart(branch), name, rest);
             default:
                 return (reader, writer, name);
         }
@@ -108,9 +108,9 @@ internal sealed record BrokenField(string Name, string Place, Incompatibility Pr
     /// <summary>A type, and the path to it in its schema's JSON.</summary>
     private sealed record Side(AvroType Type, string Path)
     {
-        public Side Field(AvroField field) => new(field.Type, $"{Path}/fields/{field.Position}/type");
+        public Side EnterField(AvroField field) => new(field.Type, $"{Path}/fields/{field.Position}/type");
 
-        public Side Part(int index)
+        public Side EnterPart(int index)
         {
             var step = Type.Kind switch
             {

@@ -6,9 +6,9 @@ internal static class Fixes
     private const string NewField = "Keep the type, and add a field with another name for the new one.";
 
     /// <returns>The suggested fix, followed by the error with which a registry would reject the schema.</returns>
-    public static string Of(Incompatibility problem, bool readerIsOlder) => $"{FixOf(problem.Type, readerIsOlder)} [{problem.Reason}]";
+    public static string Describe(Incompatibility problem, bool readerIsOlder) => $"{SuggestFix(problem.Type, readerIsOlder)} [{problem.Reason}]";
 
-    private static string FixOf(string type, bool readerIsOlder) => type switch
+    private static string SuggestFix(string type, bool readerIsOlder) => type switch
     {
         // Avro
         "READER_FIELD_MISSING_DEFAULT_VALUE" when readerIsOlder =>

@@ -54,8 +54,8 @@ internal sealed record Level(string Name)
                 }
 
                 var location = field.Name.Length > 0 ? $"Field '{field.Name}'" : "The root";
-                var message = $"{location}: {summary}, as {Name} demands. " + Fixes.Of(field.Problem, readerIsOlder);
-                log.Error(Finding.Incompatible, file.Path, message, file.LineOf(field.Place));
+                var message = $"{location}: {summary}, as {Name} demands. " + Fixes.Describe(field.Problem, readerIsOlder);
+                log.Error(Finding.Incompatible, file.Path, message, file.FindLineNumber(field.Place));
             }
         }
     }

@@ -17,7 +17,7 @@ internal static class RegistryCheck
             try
             {
                 using var registry = new SchemaRegistryClient(urls, options);
-                await CompareAsync(registry, file, subject, log);
+                await CompareWithSubjectAsync(registry, file, subject, log);
             }
             catch (RegistryException e) when (e.ErrorCode == NoSuchSubject)
             {
@@ -31,13 +31,13 @@ internal static class RegistryCheck
         }
     }
 
-    private static async Task CompareAsync(SchemaRegistryClient registry, SchemaFile file, string subject, BuildLog log)
+    private static async Task CompareWithSubjectAsync(SchemaRegistryClient registry, SchemaFile file, string subject, BuildLog log)
     {
         var versions = new List<EarlierVersion>();
         var latest = await registry.GetVersionAsync(subject);
         for (var number = latest.Version ?? 0; number > 0; number--)
         {
-            if (await FindAsync(registry, subject, number) is not { } schema)
+            if (await FindVersionAsync(registry, subject, number) is not { } schema)
             {
                 continue;
             }
@@ -61,7 +61,7 @@ internal static class RegistryCheck
     }
 
     /// <returns>Null for a version that was deleted.</returns>
-    private static async Task<ParsedSchema?> FindAsync(SchemaRegistryClient registry, string subject, int version)
+    private static async Task<ParsedSchema?> FindVersionAsync(SchemaRegistryClient registry, string subject, int version)
     {
         try
         {

@@ -10,7 +10,7 @@ internal sealed class Releases
     private readonly BuildLog _log;
 
     /// <summary>The newest first. A release is parsed when it is needed.</summary>
-    private readonly List<(int Number, Lazy<IReadOnlyList<SchemaFile>> Files)> _all = [];
+    private readonly List<(int Number, Lazy<IReadOnlyList<SchemaFile>> Files)> _releases = [];
 
     public Releases(string folderOfSchemas, BuildLog log)
     {
@@ -29,20 +29,20 @@ internal sealed class Releases
                 continue;
             }
 
-            var paths = Directory.EnumerateFiles(release, "*", SearchOption.AllDirectories).Where(path => SchemaFile.FormatOf(path) is not null);
-            _all.Add((number, new(() => SchemaFile.ReadAll(release, paths, isReleased: true, log))));
+            var paths = Directory.EnumerateFiles(release, "*", SearchOption.AllDirectories).Where(path => SchemaFile.DetectFormat(path) is not null);
+            _releases.Add((number, new(() => SchemaFile.ReadAll(release, paths, isReleased: true, log))));
         }
 
-        _all.Sort((left, right) => right.Number.CompareTo(left.Number));
+        _releases.Sort((left, right) => right.Number.CompareTo(left.Number));
     }
 
-    public bool IsEmpty => _all.Count == 0;
+    public bool IsEmpty => _releases.Count == 0;
 
-    private IReadOnlyList<SchemaFile> Newest => IsEmpty ? [] : _all[0].Files.Value;
+    private IReadOnlyList<SchemaFile> NewestReleaseFiles => IsEmpty ? [] : _releases[0].Files.Value;
 
     /// <returns>The newest first.</returns>
     public IEnumerable<EarlierVersion> VersionsOf(SchemaFile file) =>
-        from release in _all
+        from release in _releases
         from old in release.Files.Value
         where old.Name == file.Name
         select new EarlierVersion($"release {release.Number}", old.Schema);
@@ -50,7 +50,7 @@ internal sealed class Releases
     /// <summary>Versions are found by the file's name, so a renamed file would pass unseen.</summary>
     public void WarnOfMissing(IReadOnlyList<SchemaFile> files)
     {
-        foreach (var old in Newest.ExceptBy(files.Select(file => file.Name), old => old.Name))
+        foreach (var old in NewestReleaseFiles.ExceptBy(files.Select(file => file.Name), old => old.Name))
         {
             _log.Warning(
                 Finding.ReleasedFileGone, old.Path,
@@ -63,13 +63,13 @@ internal sealed class Releases
     public void Add(IReadOnlyList<SchemaFile> files)
     {
         var contents = files.Select(file => (file.Name, file.Text)).ToHashSet();
-        if (contents.SetEquals(Newest.Select(file => (file.Name, file.Text))))
+        if (contents.SetEquals(NewestReleaseFiles.Select(file => (file.Name, file.Text))))
         {
             _log.Message("The schemas have not changed since their last release.");
             return;
         }
 
-        var number = IsEmpty ? 1 : _all[0].Number + 1;
+        var number = IsEmpty ? 1 : _releases[0].Number + 1;
         var release = Path.Combine(_folder, $"{number}");
         foreach (var file in files)
         {

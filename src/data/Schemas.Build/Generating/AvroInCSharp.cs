@@ -16,32 +16,32 @@ internal static class AvroInCSharp
     private const string Timestamp = "global::System.DateTimeOffset";
 
     /// <summary>The members that every C# record has.</summary>
-    private static readonly string[] OfRecords =
+    private static readonly string[] BuiltInRecordMembers =
     [
         "Clone", "Equals", "EqualityContract", "Finalize", "GetHashCode", "GetType", "MemberwiseClone", "PrintMembers", "ReferenceEquals", "ToString",
     ];
 
-    public static string? NamespaceOf(AvroType named) => named.Name!.Space is { } space ? string.Join('.', space.Split('.').Select(Pascal)) : null;
+    public static string? GetNamespace(AvroType named) => named.Name!.Space is { } space ? string.Join('.', space.Split('.').Select(ToPascalCase)) : null;
 
     /// <summary>A name that begins with a capital stays as it is, so that <c>VAT</c> does not become <c>Vat</c>.</summary>
-    public static string NameOf(AvroType named) => char.IsUpper(named.Name!.Name[0]) ? named.Name.Name : Pascal(named.Name.Name);
+    public static string GetTypeName(AvroType named) => char.IsUpper(named.Name!.Name[0]) ? named.Name.Name : ToPascalCase(named.Name.Name);
 
     /// <summary>The names of a record's properties or of an enum's values, in the schema's order.</summary>
-    public static IReadOnlyList<string> MembersOf(AvroType named)
+    public static IReadOnlyList<string> GetMemberNames(AvroType named)
     {
         if (named.Kind == AvroKind.Enum)
         {
-            return Distinct(named.Symbols, reserved: []);
+            return CreateUniqueNames(named.Symbols, reserved: []);
         }
 
-        return Distinct(named.Fields.Select(field => field.Name), reserved: [NameOf(named), .. OfRecords]);
+        return CreateUniqueNames(named.Fields.Select(field => field.Name), reserved: [GetTypeName(named), .. BuiltInRecordMembers]);
     }
 
     /// <exception cref="NotSupportedException">The serializers have no .NET type for it.</exception>
-    public static string TypeOf(AvroField field) => TypeOf(field.Type, UsesLogicalTypes(field));
+    public static string FormatType(AvroField field) => FormatType(field.Type, UsesLogicalTypes(field));
 
     /// <returns>Null if the field has no default.</returns>
-    public static string? DefaultOf(AvroField field) => field.Default is { } value ? ValueOf(field.Type, value, UsesLogicalTypes(field)) : null;
+    public static string? FormatDefault(AvroField field) => field.Default is { } value ? FormatValue(field.Type, value, UsesLogicalTypes(field)) : null;
 
     /// <summary>The only branch of a union that is not null; any other type itself.</summary>
     /// <exception cref="NotSupportedException">There are several such branches, or none.</exception>
@@ -62,7 +62,7 @@ internal static class AvroInCSharp
     {
         try
         {
-            return field.Default is null || ValueOf(field.Type, field.Default, isLogical: true).Length > 0;
+            return field.Default is null || FormatValue(field.Type, field.Default, isLogical: true).Length > 0;
         }
         catch (FormatException)
         {
@@ -70,9 +70,9 @@ internal static class AvroInCSharp
         }
     }
 
-    private static string TypeOf(AvroType type, bool isLogical)
+    private static string FormatType(AvroType type, bool isLogical)
     {
-        if (isLogical && LogicalTypeOf(type) is { } logicalType)
+        if (isLogical && FindLogicalType(type) is { } logicalType)
         {
             return logicalType;
         }
@@ -80,27 +80,27 @@ internal static class AvroInCSharp
         var isNullable = type.Parts.Any(branch => branch.Kind == AvroKind.Null);
         return type.Kind switch
         {
-            AvroKind.Union when isNullable => TypeOf(WithoutNull(type), isLogical) + "?",
-            AvroKind.Union or AvroKind.Null => TypeOf(WithoutNull(type), isLogical),
+            AvroKind.Union when isNullable => FormatType(WithoutNull(type), isLogical) + "?",
+            AvroKind.Union or AvroKind.Null => FormatType(WithoutNull(type), isLogical),
             AvroKind.Boolean => "bool",
             AvroKind.Bytes or AvroKind.Fixed => "byte[]",
             AvroKind.Record or AvroKind.Enum => FormatQualifiedName(type),
-            AvroKind.Array => $"{Generic}.IReadOnlyList<{TypeOf(type.Parts[0], isLogical)}>",
-            AvroKind.Map => $"{Generic}.IReadOnlyDictionary<string, {TypeOf(type.Parts[0], isLogical)}>",
+            AvroKind.Array => $"{Generic}.IReadOnlyList<{FormatType(type.Parts[0], isLogical)}>",
+            AvroKind.Map => $"{Generic}.IReadOnlyDictionary<string, {FormatType(type.Parts[0], isLogical)}>",
             _ => type.KindName,
         };
     }
 
     private static string FormatQualifiedName(AvroType type)
     {
-        var prefix = NamespaceOf(type) is { } typeNamespace ? $"{typeNamespace}." : "";
-        return $"global::{prefix}{NameOf(type)}";
+        var prefix = GetNamespace(type) is { } typeNamespace ? $"{typeNamespace}." : "";
+        return $"global::{prefix}{GetTypeName(type)}";
     }
 
     /// <remarks>Nanoseconds and local timestamps stay numbers: a .NET time would lose digits of the first, and shift the second to UTC.</remarks>
-    private static string? LogicalTypeOf(AvroType type) => (type.Kind, type.LogicalType) switch
+    private static string? FindLogicalType(AvroType type) => (type.Kind, type.LogicalType) switch
     {
-        _ when AvroLogical.DigitsOf(type) is not null => Decimal,
+        _ when AvroLogical.GetPrecisionAndScale(type) is not null => Decimal,
         (_, "uuid") when AvroLogical.IsGuid(type) => Guid,
         (AvroKind.Int, "date") => Date,
         (AvroKind.Int, "time-millis") or (AvroKind.Long, "time-micros") => Time,
@@ -109,17 +109,17 @@ internal static class AvroInCSharp
     };
 
     /// <exception cref="FormatException">The value is none of the logical type.</exception>
-    private static string ValueOf(AvroType type, JsonData value, bool isLogical) => type.Kind switch
+    private static string FormatValue(AvroType type, JsonData value, bool isLogical) => type.Kind switch
     {
-        _ when isLogical && LogicalValueOf(type, value) is { } logical => logical,
+        _ when isLogical && FormatLogicalValue(type, value) is { } logical => logical,
         _ when value.Kind == JsonKind.Null => "null",
-        AvroKind.Union => ValueOf(WithoutNull(type), value, isLogical),
+        AvroKind.Union => FormatValue(WithoutNull(type), value, isLogical),
         AvroKind.Float or AvroKind.Double =>
-            $"{type.KindName}.Parse({Quoted(value.Text)}, global::System.Globalization.CultureInfo.InvariantCulture)",
-        AvroKind.String => Quoted(value.Text),
-        AvroKind.Bytes or AvroKind.Fixed => $"[{string.Join(", ", BytesOf(value))}]",
-        AvroKind.Enum => $"{TypeOf(type, isLogical)}.{MembersOf(type)[type.FindSymbol(value.Text)]}",
-        AvroKind.Array => $"[{string.Join(", ", value.Items.Select(item => ValueOf(type.Parts[0], item, isLogical)))}]",
+            $"{type.KindName}.Parse({ToStringLiteral(value.Text)}, global::System.Globalization.CultureInfo.InvariantCulture)",
+        AvroKind.String => ToStringLiteral(value.Text),
+        AvroKind.Bytes or AvroKind.Fixed => $"[{string.Join(", ", DecodeBytes(value))}]",
+        AvroKind.Enum => $"{FormatType(type, isLogical)}.{GetMemberNames(type)[type.FindSymbol(value.Text)]}",
+        AvroKind.Array => $"[{string.Join(", ", value.Items.Select(item => FormatValue(type.Parts[0], item, isLogical)))}]",
         AvroKind.Map => FormatMapValue(type.Parts[0], value, isLogical),
         AvroKind.Record => FormatRecordValue(type, value, isLogical),
         _ => value.Text,
@@ -128,57 +128,57 @@ internal static class AvroInCSharp
     private static string FormatMapValue(AvroType valueType, JsonData map, bool isLogical)
     {
         var entries = map.Members.Select(
-            member => $"[{Quoted(member.Key)}] = {ValueOf(valueType, member.Value, isLogical)}");
-        return Created($"{Generic}.Dictionary<string, {TypeOf(valueType, isLogical)}>", entries);
+            member => $"[{ToStringLiteral(member.Key)}] = {FormatValue(valueType, member.Value, isLogical)}");
+        return FormatObjectInitializer($"{Generic}.Dictionary<string, {FormatType(valueType, isLogical)}>", entries);
     }
 
     private static string FormatRecordValue(AvroType type, JsonData record, bool isLogical)
     {
-        var typeName = TypeOf(type, isLogical);
+        var typeName = FormatType(type, isLogical);
         var assignments = new List<string>();
-        foreach (var (field, propertyName) in type.Fields.Zip(MembersOf(type)))
+        foreach (var (field, propertyName) in type.Fields.Zip(GetMemberNames(type)))
         {
             if (record[field.Name] is { } value)
             {
-                assignments.Add($"{propertyName} = {ValueOf(field.Type, value, UsesLogicalTypes(field))}");
+                assignments.Add($"{propertyName} = {FormatValue(field.Type, value, UsesLogicalTypes(field))}");
             }
         }
 
-        return Created(typeName, assignments);
+        return FormatObjectInitializer(typeName, assignments);
     }
 
     /// <summary>Converts as the serializers do when they read.</summary>
-    private static string? LogicalValueOf(AvroType type, JsonData value)
+    private static string? FormatLogicalValue(AvroType type, JsonData value)
     {
-        switch (LogicalTypeOf(type))
+        switch (FindLogicalType(type))
         {
             case Decimal:
-                var scale = AvroLogical.DigitsOf(type)!.Value.Scale;
-                var number = CompiledAvroHelpers.DecimalOf(BytesOf(value), scale, true);
+                var scale = AvroLogical.GetPrecisionAndScale(type)!.Value.Scale;
+                var number = CompiledAvroHelpers.ToDecimal(DecodeBytes(value), scale, true);
                 return string.Create(CultureInfo.InvariantCulture, $"{number}m");
             case Guid when type.Kind == AvroKind.Fixed:
-                return $"new {Guid}(\"{CompiledAvroHelpers.GuidOf(BytesOf(value))}\")";
+                return $"new {Guid}(\"{CompiledAvroHelpers.GuidOf(DecodeBytes(value))}\")";
             case Guid:
                 return $"new {Guid}(\"{CompiledAvroHelpers.GuidOf(value.Text)}\")";
             case Date:
-                var date = CompiledAvroHelpers.DateOf((int)NumberOf(value));
+                var date = CompiledAvroHelpers.ToDateOnly((int)ParseInt64(value));
                 return $"{Date}.FromDayNumber({date.DayNumber})";
             case Time:
-                var timeUnit = AvroLogical.UnitOf(type, isTimeOfDay: true)!.Value;
-                var time = CompiledAvroHelpers.TimeOfDayOf(NumberOf(value), timeUnit);
+                var timeUnit = AvroLogical.GetTicksPerUnit(type, isTimeOfDay: true)!.Value;
+                var time = CompiledAvroHelpers.ToTimeOnly(ParseInt64(value), timeUnit);
                 return $"new {Time}({time.Ticks}L)";
             case Timestamp:
-                var timestampUnit = AvroLogical.UnitOf(type, isTimeOfDay: false)!.Value;
-                var timestamp = CompiledAvroHelpers.TimeOf(NumberOf(value), timestampUnit);
+                var timestampUnit = AvroLogical.GetTicksPerUnit(type, isTimeOfDay: false)!.Value;
+                var timestamp = CompiledAvroHelpers.ToDateTime(ParseInt64(value), timestampUnit);
                 return $"new {Timestamp}({timestamp.Ticks}L, default)";
             default:
                 return null;
         }
     }
 
-    private static string Created(string type, IEnumerable<string> members) => $"new {type} {{ {string.Join(", ", members)} }}";
+    private static string FormatObjectInitializer(string type, IEnumerable<string> members) => $"new {type} {{ {string.Join(", ", members)} }}";
 
-    private static long NumberOf(JsonData value) => long.Parse(value.Text, CultureInfo.InvariantCulture);
+    private static long ParseInt64(JsonData value) => long.Parse(value.Text, CultureInfo.InvariantCulture);
 
-    private static byte[] BytesOf(JsonData value) => Encoding.Latin1.GetBytes(value.Text);
+    private static byte[] DecodeBytes(JsonData value) => Encoding.Latin1.GetBytes(value.Text);
 }

@@ -6,7 +6,7 @@ namespace Milena.Schemas.Build.Generating;
 internal static class CSharpText
 {
     /// <summary><c>order_id</c>, <c>orderId</c> and <c>ORDER_ID</c> all become <c>OrderId</c>. No keyword begins with a capital.</summary>
-    public static string Pascal(string name)
+    public static string ToPascalCase(string name)
     {
         var words = name.Split('_', StringSplitOptions.RemoveEmptyEntries);
         var pascal = string.Concat(words.Select(CapitalizeWord));
@@ -15,13 +15,13 @@ internal static class CSharpText
     }
 
     /// <summary>Converts each name to PascalCase, and appends underscores until it is unique.</summary>
-    public static IReadOnlyList<string> Distinct(IEnumerable<string> names, IEnumerable<string> reserved)
+    public static IReadOnlyList<string> CreateUniqueNames(IEnumerable<string> names, IEnumerable<string> reserved)
     {
         var taken = reserved.ToHashSet();
         var uniqueNames = new List<string>();
         foreach (var name in names)
         {
-            var candidate = Pascal(name);
+            var candidate = ToPascalCase(name);
             while (!taken.Add(candidate))
             {
                 candidate += "_";
@@ -33,9 +33,9 @@ internal static class CSharpText
         return uniqueNames;
     }
 
-    public static string Quoted(string text) => $"\"{string.Concat(text.Select(EscapeCharacter))}\"";
+    public static string ToStringLiteral(string text) => $"\"{string.Concat(text.Select(EscapeCharacter))}\"";
 
-    public static string Summary(string text) => $"/// <summary>{SecurityElement.Escape(text.ReplaceLineEndings(" "))}</summary>";
+    public static string FormatSummary(string text) => $"/// <summary>{SecurityElement.Escape(text.ReplaceLineEndings(" "))}</summary>";
 
     private static string CapitalizeWord(string word)
     {

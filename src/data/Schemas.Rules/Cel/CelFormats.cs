@@ -16,17 +16,17 @@ internal static partial class CelFormats
 
     public static Dictionary<string, Func<object?[], object?>> Functions { get; } = new()
     {
-        ["isEmail"] = Of(IsEmail),
-        ["isHostname"] = Of(IsHost),
-        ["isIpv4"] = Of(static text =>
+        ["isEmail"] = CreateValidator(IsEmail),
+        ["isHostname"] = CreateValidator(IsHost),
+        ["isIpv4"] = CreateValidator(static text =>
             IPAddress.TryParse(text, out var address) && address.AddressFamily == AddressFamily.InterNetwork && address.ToString() == text),
-        ["isIpv6"] = Of(IsIpv6),
-        ["isUri"] = Of(static text => Scheme().IsMatch(text) && UriCharacters().IsMatch(text)),
-        ["isUriRef"] = Of(UriCharacters().IsMatch),
-        ["isUuid"] = Of(static text => Guid.TryParseExact(text, "D", out _)),
+        ["isIpv6"] = CreateValidator(IsIpv6),
+        ["isUri"] = CreateValidator(static text => Scheme().IsMatch(text) && UriCharacters().IsMatch(text)),
+        ["isUriRef"] = CreateValidator(UriCharacters().IsMatch),
+        ["isUuid"] = CreateValidator(static text => Guid.TryParseExact(text, "D", out _)),
     };
 
-    private static Func<object?[], object?> Of(Predicate<string> test) =>
+    private static Func<object?[], object?> CreateValidator(Predicate<string> test) =>
         arguments => arguments is [string text] ? text.Length > 0 && test(text) : null;
 
     private static bool IsEmail(string text)

@@ -31,9 +31,9 @@ internal static partial class CelFormatter
         }
     }
 
-    public static string Quote(string text) => $"\"{string.Concat(text.Select(Escape))}\"";
+    public static string Quote(string text) => $"\"{string.Concat(text.Select(EscapeCharacter))}\"";
 
-    private static string Escape(char character)
+    private static string EscapeCharacter(char character)
     {
         var index = "\a\b\f\n\r\t\v\\\"".IndexOf(character, StringComparison.Ordinal);
         return index < 0 ? character.ToString() : $"\\{"abfnrtv\\\""[index]}";
@@ -44,8 +44,8 @@ internal static partial class CelFormatter
 
     private static string Format(string verb, string precision, object? value) => (verb, value) switch
     {
-        ("s", _) or ("d", long or ulong or double) => TextOf(value),
-        ("f" or "e", double number) when !double.IsFinite(number) => TextOf(number),
+        ("s", _) or ("d", long or ulong or double) => FormatValue(value),
+        ("f" or "e", double number) when !double.IsFinite(number) => FormatValue(number),
         ("f", long or ulong or double) => ((IFormattable)value).ToString($"F{precision}", CultureInfo.InvariantCulture),
         ("e", long or ulong or double) => ShortenExponent(((IFormattable)value).ToString($"e{precision}", CultureInfo.InvariantCulture)),
         ("b", true) => "1",
@@ -58,7 +58,7 @@ internal static partial class CelFormatter
         _ => throw CelOperators.NoOverload($"%{verb}", value),
     };
 
-    private static string TextOf(object? value)
+    private static string FormatValue(object? value)
     {
         RuntimeHelpers.EnsureSufficientExecutionStack();
         var text = value switch
@@ -71,9 +71,9 @@ internal static partial class CelFormatter
             TimeSpan duration => CelTimes.TextOf(duration),
             CelType type => type.Name,
             ValueMap { Name: not null } => throw CelOperators.NoOverload("%s", value),
-            ValueMap map => $"{{{string.Join(", ", map.OrderBy(member => TextOf(member.Key), StringComparer.Ordinal)
-                .Select(member => $"{TextOf(member.Key)}: {TextOf(member.Value)}"))}}}",
-            IReadOnlyList<object?> list => $"[{string.Join(", ", list.Select(TextOf))}]",
+            ValueMap map => $"{{{string.Join(", ", map.OrderBy(member => FormatValue(member.Key), StringComparer.Ordinal)
+                .Select(member => $"{FormatValue(member.Key)}: {FormatValue(member.Value)}"))}}}",
+            IReadOnlyList<object?> list => $"[{string.Join(", ", list.Select(FormatValue))}]",
             _ => Convert.ToString(value, CultureInfo.InvariantCulture)!,
         };
         RuleBudget.SpendOnText(text.Length);

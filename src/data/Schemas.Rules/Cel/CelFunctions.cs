@@ -29,7 +29,7 @@ internal static class CelFunctions
         ["contains"] = static a => a is [string text, string part] ? text.Contains(part, StringComparison.Ordinal) : null,
         ["startsWith"] = static a => a is [string text, string part] ? text.StartsWith(part, StringComparison.Ordinal) : null,
         ["endsWith"] = static a => a is [string text, string part] ? text.EndsWith(part, StringComparison.Ordinal) : null,
-        ["matches"] = static a => a is [string text, string pattern] ? PatternOf(pattern).IsMatch(text) : null,
+        ["matches"] = static a => a is [string text, string pattern] ? GetOrCompilePattern(pattern).IsMatch(text) : null,
         ["bool"] = static a => a switch
         {
             [bool] => a[0],
@@ -118,7 +118,7 @@ internal static class CelFunctions
         });
     }
 
-    private static RegularExpression PatternOf(string pattern)
+    private static RegularExpression GetOrCompilePattern(string pattern)
     {
         RuleBudget.CheckTime();
         if (PatternCache.TryGetValue(pattern, out var regex))

@@ -32,7 +32,7 @@ internal sealed class CelLexer(string text)
         var tokens = new List<CelToken>();
         do
         {
-            tokens.Add(lexer.Next());
+            tokens.Add(lexer.ReadToken());
         }
         while (tokens[^1].Kind != CelTokenKind.End);
         return tokens;
@@ -40,7 +40,7 @@ internal sealed class CelLexer(string text)
 
     private char Peek(int ahead = 0) => _at + ahead < text.Length ? text[_at + ahead] : '\0';
 
-    private CelToken Next()
+    private CelToken ReadToken()
     {
         while (char.IsWhiteSpace(Peek()) || (Peek() == '/' && Peek(1) == '/'))
         {
@@ -55,7 +55,7 @@ internal sealed class CelLexer(string text)
             return new CelToken(CelTokenKind.End, "the end", start);
         }
 
-        if (StringPrefix() is { } prefix)
+        if (PeekStringPrefix() is { } prefix)
         {
             return new CelToken(CelTokenKind.Literal, "a string", start, ReadString(prefix));
         }
@@ -75,7 +75,7 @@ internal sealed class CelLexer(string text)
             var end = text.IndexOf('`', start + 1);
             if (end < 0)
             {
-                throw Wrong(start, "a name in backticks has no end");
+                throw CreateSyntaxError(start, "a name in backticks has no end");
             }
 
             _at = end + 1;
@@ -102,7 +102,7 @@ internal sealed class CelLexer(string text)
                 _at++;
             }
 
-            return Whole(start, text[(start + 2).._at], NumberStyles.AllowHexSpecifier);
+            return CreateIntegerToken(start, text[(start + 2).._at], NumberStyles.AllowHexSpecifier);
         }
 
         var isWhole = true;
@@ -115,13 +115,13 @@ internal sealed class CelLexer(string text)
         var digits = text[start.._at];
         if (isWhole)
         {
-            return Whole(start, digits, NumberStyles.None);
+            return CreateIntegerToken(start, digits, NumberStyles.None);
         }
 
         const NumberStyles style = NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent;
         if (!double.TryParse(digits, style, CultureInfo.InvariantCulture, out var number))
         {
-            throw Wrong(start, $"'{digits}' is no number");
+            throw CreateSyntaxError(start, $"'{digits}' is no number");
         }
 
         return new CelToken(CelTokenKind.Literal, digits, start, number);
@@ -131,11 +131,11 @@ internal sealed class CelLexer(string text)
     /// Reads an int, or a uint if it has the suffix u. The digits of the smallest int overflow without their minus sign, so they yield a marker that
     /// the parser resolves.
     /// </summary>
-    private CelToken Whole(int start, string digits, NumberStyles style)
+    private CelToken CreateIntegerToken(int start, string digits, NumberStyles style)
     {
         if (!ulong.TryParse(digits, style, CultureInfo.InvariantCulture, out var number))
         {
-            throw Wrong(start, $"'{text[start.._at]}' is no number of 64 bits");
+            throw CreateSyntaxError(start, $"'{text[start.._at]}' is no number of 64 bits");
         }
 
         if (Peek() is 'u' or 'U')
@@ -148,12 +148,12 @@ internal sealed class CelLexer(string text)
         {
             <= long.MaxValue => new CelToken(CelTokenKind.Literal, digits, start, (long)number),
             1UL << 63 => new CelToken(CelTokenKind.Literal, digits, start, CelParser.SmallestWithoutSign),
-            _ => throw Wrong(start, $"'{digits}' is no int of 64 bits"),
+            _ => throw CreateSyntaxError(start, $"'{digits}' is no int of 64 bits"),
         };
     }
 
     /// <summary>The letters before a string's opening quote: b for bytes, r for a raw string. Null if no string begins here.</summary>
-    private string? StringPrefix()
+    private string? PeekStringPrefix()
     {
         var length = 0;
         while (length < 2 && Peek(length) is 'b' or 'B' or 'r' or 'R')
@@ -179,7 +179,7 @@ internal sealed class CelLexer(string text)
         {
             if (_at >= text.Length || (quote.Length == 1 && Peek() is '\n' or '\r'))
             {
-                throw Wrong(start, "a string has no end");
+                throw CreateSyntaxError(start, "a string has no end");
             }
 
             if (Peek() == '\\' && !isRaw)
@@ -189,7 +189,7 @@ internal sealed class CelLexer(string text)
                 {
                     if (code > byte.MaxValue)
                     {
-                        throw Wrong(_at, "an escape is larger than a byte");
+                        throw CreateSyntaxError(_at, "an escape is larger than a byte");
                     }
 
                     bytes.Add((byte)code);
@@ -198,7 +198,7 @@ internal sealed class CelLexer(string text)
                 {
                     if (!Rune.TryCreate(code, out var rune))
                     {
-                        throw Wrong(_at, "an escape is no character");
+                        throw CreateSyntaxError(_at, "an escape is no character");
                     }
 
                     Add(rune);
@@ -248,7 +248,7 @@ internal sealed class CelLexer(string text)
             'u' => (ReadDigits(4, 16), false),
             'U' => (ReadDigits(8, 16), false),
             >= '0' and <= '3' => ((letter - '0') * 64 + ReadDigits(2, 8), true),
-            _ => throw Wrong(at, $"'\\{letter}' is no escape"),
+            _ => throw CreateSyntaxError(at, $"'\\{letter}' is no escape"),
         };
 
         int ReadDigits(int count, int radix)
@@ -260,7 +260,7 @@ internal sealed class CelLexer(string text)
                 var number = char.IsAsciiHexDigit(digit) ? Convert.ToInt32(digit.ToString(), 16) : radix;
                 if (number >= radix)
                 {
-                    throw Wrong(at, "an escape has too few digits");
+                    throw CreateSyntaxError(at, "an escape has too few digits");
                 }
 
                 value = value * radix + number;
@@ -269,12 +269,12 @@ internal sealed class CelLexer(string text)
             _at += count;
             if (digits.Length != count || value > 0x10FFFF)
             {
-                throw Wrong(at, "an escape is no character");
+                throw CreateSyntaxError(at, "an escape is no character");
             }
 
             return (int)value;
         }
     }
 
-    private static CelException Wrong(int at, string problem) => new($"The expression is no CEL: {problem}, at character {at + 1}.");
+    private static CelException CreateSyntaxError(int at, string problem) => new($"The expression is no CEL: {problem}, at character {at + 1}.");
 }

@@ -25,16 +25,16 @@ internal static class CelMacros
     /// <returns>Null if no macro has this name and these arguments.</returns>
     public static CelNode? TryExpand(string name, CelNode target, IReadOnlyList<CelNode> arguments) => (name, arguments) switch
     {
-        ("all", [{ Name: { } item }, var test]) => Decide(target, item, test, decisive: false),
-        ("exists", [{ Name: { } item }, var test]) => Decide(target, item, test, decisive: true),
+        ("all", [{ Name: { } item }, var test]) => CreateQuantifier(target, item, test, decisive: false),
+        ("exists", [{ Name: { } item }, var test]) => CreateQuantifier(target, item, test, decisive: true),
         ("exists_one" or "existsOne", [{ Name: { } item }, var test]) => new CelNode(scope =>
-            ItemsOf(target, scope).Count(entry => IsTrue(test, item, entry, scope)) == 1),
+            EvaluateItems(target, scope).Count(entry => EvaluatePredicate(test, item, entry, scope)) == 1),
         ("filter", [{ Name: { } item }, var test]) => new CelNode(scope =>
-            ItemsOf(target, scope).Where(entry => IsTrue(test, item, entry, scope)).ToList()),
+            EvaluateItems(target, scope).Where(entry => EvaluatePredicate(test, item, entry, scope)).ToList()),
         ("map", [{ Name: { } item }, var change]) => new CelNode(scope =>
-            ItemsOf(target, scope).Select(entry => change.Evaluate(new CelScope(item, entry, scope))).ToList()),
+            EvaluateItems(target, scope).Select(entry => change.Evaluate(new CelScope(item, entry, scope))).ToList()),
         ("map", [{ Name: { } item }, var test, var change]) => new CelNode(scope =>
-            ItemsOf(target, scope).Where(entry => IsTrue(test, item, entry, scope))
+            EvaluateItems(target, scope).Where(entry => EvaluatePredicate(test, item, entry, scope))
                 .Select(entry => change.Evaluate(new CelScope(item, entry, scope))).ToList()),
         _ => null,
     };
@@ -42,14 +42,14 @@ internal static class CelMacros
     /// <summary>
     /// Implements <c>all</c> and <c>exists</c>. One decisive item gives the result, even if the test fails with an error for other items.
     /// </summary>
-    private static CelNode Decide(CelNode target, string item, CelNode test, bool decisive) => new(scope =>
+    private static CelNode CreateQuantifier(CelNode target, string item, CelNode test, bool decisive) => new(scope =>
     {
         CelException? problem = null;
-        foreach (var entry in ItemsOf(target, scope))
+        foreach (var entry in EvaluateItems(target, scope))
         {
             try
             {
-                if (IsTrue(test, item, entry, scope) == decisive)
+                if (EvaluatePredicate(test, item, entry, scope) == decisive)
                 {
                     return decisive;
                 }
@@ -68,7 +68,7 @@ internal static class CelMacros
         return !decisive;
     });
 
-    private static bool IsTrue(CelNode test, string name, object? item, CelScope? scope)
+    private static bool EvaluatePredicate(CelNode test, string name, object? item, CelScope? scope)
     {
         if (test.Evaluate(new CelScope(name, item, scope)) is not bool value)
         {
@@ -79,7 +79,7 @@ internal static class CelMacros
     }
 
     /// <summary>The items that a macro iterates over: those of a list, or the keys of a map.</summary>
-    private static IEnumerable<object?> ItemsOf(CelNode target, CelScope? scope) => target.Evaluate(scope) switch
+    private static IEnumerable<object?> EvaluateItems(CelNode target, CelScope? scope) => target.Evaluate(scope) switch
     {
         ValueMap map => map.Keys,
         IReadOnlyList<object?> list => list,

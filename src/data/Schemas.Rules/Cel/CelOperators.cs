@@ -10,33 +10,33 @@ internal static class CelOperators
     {
         "==" => static (left, right) => ValueOrder.AreEqual(left, right),
         "!=" => static (left, right) => !ValueOrder.AreEqual(left, right),
-        "<" => static (left, right) => Order("<", left, right) < 0,
-        "<=" => static (left, right) => Order("<=", left, right) <= 0,
-        ">" => static (left, right) => Order(">", left, right) > 0,
-        ">=" => static (left, right) => Order(">=", left, right) >= 0,
+        "<" => static (left, right) => CompareOperands("<", left, right) < 0,
+        "<=" => static (left, right) => CompareOperands("<=", left, right) <= 0,
+        ">" => static (left, right) => CompareOperands(">", left, right) > 0,
+        ">=" => static (left, right) => CompareOperands(">=", left, right) >= 0,
         "in" => static (item, all) => all switch
         {
             ValueMap map => item is not null && map.ContainsKey(item),
             IReadOnlyList<object?> list => list.Any(entry => ValueOrder.AreEqual(entry, item)),
             _ => throw NoOverload("in", item, all),
         },
-        "+" => Checked(sign, Add),
-        "-" => Checked(sign, Subtract),
-        "*" => Checked(sign, static (left, right) => (left, right) switch
+        "+" => WrapArithmeticErrors(sign, ChargeAndAddOperands),
+        "-" => WrapArithmeticErrors(sign, SubtractOperands),
+        "*" => WrapArithmeticErrors(sign, static (left, right) => (left, right) switch
         {
             (long a, long b) => (object)checked(a * b),
             (ulong a, ulong b) => checked(a * b),
             (double a, double b) => a * b,
             _ => throw NoOverload("*", left, right),
         }),
-        "/" => Checked(sign, static (left, right) => (left, right) switch
+        "/" => WrapArithmeticErrors(sign, static (left, right) => (left, right) switch
         {
             (long a, long b) => (object)(a / b),
             (ulong a, ulong b) => a / b,
             (double a, double b) => a / b,
             _ => throw NoOverload("/", left, right),
         }),
-        _ => Checked(sign, static (left, right) => (left, right) switch
+        _ => WrapArithmeticErrors(sign, static (left, right) => (left, right) switch
         {
             (long, -1L) => (object)0L,
             (long a, long b) => a % b,
@@ -46,7 +46,7 @@ internal static class CelOperators
     };
 
     /// <summary><c>&amp;&amp;</c> and <c>||</c>. One decisive operand gives the result, even if the other fails with an error.</summary>
-    public static CelNode Decide(CelNode left, CelNode right, bool decisive) => new(scope =>
+    public static CelNode CreateLogicalOperator(CelNode left, CelNode right, bool decisive) => new(scope =>
     {
         var name = decisive ? "||" : "&&";
         CelException? problem = null;
@@ -139,7 +139,7 @@ internal static class CelOperators
         return list[(int)position];
     }
 
-    private static int Order(string sign, object? left, object? right)
+    private static int CompareOperands(string sign, object? left, object? right)
     {
         if (left is string leftText && right is string rightText)
         {
@@ -160,7 +160,7 @@ internal static class CelOperators
         return sign[0] == '<' ? 1 : -1;
     }
 
-    private static object Add(object? left, object? right)
+    private static object ChargeAndAddOperands(object? left, object? right)
     {
         if (left is string or byte[] or IReadOnlyList<object?>)
         {
@@ -168,10 +168,10 @@ internal static class CelOperators
             RuleBudget.SpendOn(right);
         }
 
-        return AddAny(left, right);
+        return AddOperands(left, right);
     }
 
-    private static object AddAny(object? left, object? right) => (left, right) switch
+    private static object AddOperands(object? left, object? right) => (left, right) switch
     {
         (long a, long b) => (object)checked(a + b),
         (ulong a, ulong b) => checked(a + b),
@@ -180,24 +180,24 @@ internal static class CelOperators
         (byte[] a, byte[] b) => (byte[])[.. a, .. b],
         (DateTimeOffset a, TimeSpan b) => a + b,
         (TimeSpan a, DateTimeOffset b) => b + a,
-        (TimeSpan a, TimeSpan b) => CelTimes.InRange(a + b),
+        (TimeSpan a, TimeSpan b) => CelTimes.RequireInRange(a + b),
         (ValueMap, _) or (_, ValueMap) => throw NoOverload("+", left, right),
         (IReadOnlyList<object?> a, IReadOnlyList<object?> b) => (List<object?>)[.. a, .. b],
         _ => throw NoOverload("+", left, right),
     };
 
-    private static object Subtract(object? left, object? right) => (left, right) switch
+    private static object SubtractOperands(object? left, object? right) => (left, right) switch
     {
         (long a, long b) => (object)checked(a - b),
         (ulong a, ulong b) => checked(a - b),
         (double a, double b) => a - b,
-        (DateTimeOffset a, DateTimeOffset b) => CelTimes.InRange(a - b),
+        (DateTimeOffset a, DateTimeOffset b) => CelTimes.RequireInRange(a - b),
         (DateTimeOffset a, TimeSpan b) => a - b,
-        (TimeSpan a, TimeSpan b) => CelTimes.InRange(a - b),
+        (TimeSpan a, TimeSpan b) => CelTimes.RequireInRange(a - b),
         _ => throw NoOverload("-", left, right),
     };
 
-    private static Func<object?, object?, object?> Checked(string sign, Func<object?, object?, object> apply) => (left, right) =>
+    private static Func<object?, object?, object?> WrapArithmeticErrors(string sign, Func<object?, object?, object> apply) => (left, right) =>
     {
         try
         {

@@ -31,7 +31,7 @@ internal sealed class CelParser
         var node = parser.ReadExpression();
         if (parser.Token.Kind != CelTokenKind.End)
         {
-            throw parser.Unexpected();
+            throw parser.CreateUnexpectedTokenError();
         }
 
         return node;
@@ -39,9 +39,9 @@ internal sealed class CelParser
 
     private CelToken Token => _tokens[_next];
 
-    private CelException Unexpected() => new($"The expression is no CEL: '{Token.Text}' is not expected at character {Token.At + 1}.");
+    private CelException CreateUnexpectedTokenError() => new($"The expression is no CEL: '{Token.Text}' is not expected at character {Token.At + 1}.");
 
-    private bool TryRead(string sign)
+    private bool TryReadSign(string sign)
     {
         var isNext = Token.Kind == CelTokenKind.Sign && Token.Text == sign;
         if (isNext)
@@ -54,7 +54,7 @@ internal sealed class CelParser
 
     private bool TryReadOperation(string sign)
     {
-        if (!TryRead(sign))
+        if (!TryReadSign(sign))
         {
             return false;
         }
@@ -72,9 +72,9 @@ internal sealed class CelParser
         }
     }
 
-    private void Require(string sign)
+    private void RequireSign(string sign)
     {
-        if (!TryRead(sign))
+        if (!TryReadSign(sign))
         {
             throw new CelException($"The expression is no CEL: '{sign}' is missing before '{Token.Text}', at character {Token.At + 1}.");
         }
@@ -85,7 +85,7 @@ internal sealed class CelParser
         var name = Token;
         if (name.Kind != CelTokenKind.Name)
         {
-            throw Unexpected();
+            throw CreateUnexpectedTokenError();
         }
 
         _next++;
@@ -115,10 +115,10 @@ internal sealed class CelParser
     {
         EnterNestingLevel();
         var condition = ReadOr();
-        if (TryRead("?"))
+        if (TryReadSign("?"))
         {
             var then = ReadOr();
-            Require(":");
+            RequireSign(":");
             var otherwise = ReadExpression();
             var test = condition;
             condition = new CelNode(scope => test.Evaluate(scope) switch
@@ -138,7 +138,7 @@ internal sealed class CelParser
         var left = ReadAnd();
         while (TryReadOperation("||"))
         {
-            left = CelOperators.Decide(left, ReadAnd(), decisive: true);
+            left = CelOperators.CreateLogicalOperator(left, ReadAnd(), decisive: true);
         }
 
         return left;
@@ -149,7 +149,7 @@ internal sealed class CelParser
         var left = ReadRelation();
         while (TryReadOperation("&&"))
         {
-            left = CelOperators.Decide(left, ReadRelation(), decisive: false);
+            left = CelOperators.CreateLogicalOperator(left, ReadRelation(), decisive: false);
         }
 
         return left;
@@ -232,7 +232,7 @@ internal sealed class CelParser
             if (TryReadOperation("."))
             {
                 var name = ReadFieldName();
-                if (TryRead("("))
+                if (TryReadSign("("))
                 {
                     var arguments = ReadList(")");
                     node = (operand.Name, name) is ("strings", "quote") ? CelFunctions.Call("strings.quote", arguments)
@@ -250,7 +250,7 @@ internal sealed class CelParser
             else if (TryReadOperation("["))
             {
                 var index = ReadExpression();
-                Require("]");
+                RequireSign("]");
                 node = new CelNode(scope => CelOperators.Index(operand.Evaluate(scope), index.Evaluate(scope)));
             }
             else
@@ -268,26 +268,26 @@ internal sealed class CelParser
             return new CelNode(_ => value);
         }
 
-        if (TryRead("("))
+        if (TryReadSign("("))
         {
             var inner = ReadExpression();
-            Require(")");
+            RequireSign(")");
             // Use a new node, so that a name in parentheses does not count as a plain identifier.
             return new CelNode(inner.Evaluate);
         }
 
-        if (TryRead("["))
+        if (TryReadSign("["))
         {
             var items = ReadList("]");
             return new CelNode(scope => items.ConvertAll(item => item.Evaluate(scope)));
         }
 
-        return TryRead("{") ? ReadMap() : ReadNamed();
+        return TryReadSign("{") ? ReadMap() : ReadIdentifierOrCall();
     }
 
-    private CelNode ReadNamed()
+    private CelNode ReadIdentifierOrCall()
     {
-        TryRead(".");
+        TryReadSign(".");
         var name = ReadName();
         if (name is "true" or "false")
         {
@@ -300,7 +300,7 @@ internal sealed class CelParser
             return new CelNode(static _ => null);
         }
 
-        if (TryRead("("))
+        if (TryReadSign("("))
         {
             var arguments = ReadList(")");
             return name == "has" ? CelMacros.Has(arguments) : CelFunctions.Call(name, [.. arguments]);
@@ -308,7 +308,7 @@ internal sealed class CelParser
 
         if (name == "in")
         {
-            throw Unexpected();
+            throw CreateUnexpectedTokenError();
         }
 
         return new CelNode(scope => ResolveIdentifier(name, scope)) { Name = name };
@@ -327,12 +327,12 @@ internal sealed class CelParser
     private List<CelNode> ReadList(string end)
     {
         var items = new List<CelNode>();
-        while (!TryRead(end))
+        while (!TryReadSign(end))
         {
             items.Add(ReadExpression());
-            if (!TryRead(","))
+            if (!TryReadSign(","))
             {
-                Require(end);
+                RequireSign(end);
                 break;
             }
         }
@@ -343,14 +343,14 @@ internal sealed class CelParser
     private CelNode ReadMap()
     {
         var members = new List<(CelNode Key, CelNode Value)>();
-        while (!TryRead("}"))
+        while (!TryReadSign("}"))
         {
             var key = ReadExpression();
-            Require(":");
+            RequireSign(":");
             members.Add((key, ReadExpression()));
-            if (!TryRead(","))
+            if (!TryReadSign(","))
             {
-                Require("}");
+                RequireSign("}");
                 break;
             }
         }

@@ -5,18 +5,18 @@ internal static class CelStrings
 {
     public static Dictionary<string, Func<object?[], object?>> Functions { get; } = new()
     {
-        ["charAt"] = static a => a is [string text, long at] ? Part(text, at, Math.Min(at + 1, LengthOf(text))) : null,
+        ["charAt"] = static a => a is [string text, long at] ? GetSubstring(text, at, Math.Min(at + 1, LengthOf(text))) : null,
         ["indexOf"] = static a => a switch
         {
-            [string text, string part] => PositionOf(text, text.IndexOf(part, StringComparison.Ordinal)),
-            [string text, string part, long from] => PositionOf(text, text.IndexOf(part, At(text, from), StringComparison.Ordinal)),
+            [string text, string part] => ToCodePointPosition(text, text.IndexOf(part, StringComparison.Ordinal)),
+            [string text, string part, long from] => ToCodePointPosition(text, text.IndexOf(part, ToUtf16Index(text, from), StringComparison.Ordinal)),
             _ => null,
         },
         ["lastIndexOf"] = static a => a switch
         {
-            [string text, string part] => PositionOf(text, text.LastIndexOf(part, StringComparison.Ordinal)),
+            [string text, string part] => ToCodePointPosition(text, text.LastIndexOf(part, StringComparison.Ordinal)),
             [string text, string part, long from] =>
-                PositionOf(text, text[..Math.Min(text.Length, At(text, from) + part.Length)].LastIndexOf(part, StringComparison.Ordinal)),
+                ToCodePointPosition(text, text[..Math.Min(text.Length, ToUtf16Index(text, from) + part.Length)].LastIndexOf(part, StringComparison.Ordinal)),
             _ => null,
         },
         ["join"] = static a => a switch
@@ -25,8 +25,8 @@ internal static class CelStrings
             [IReadOnlyList<object?> list, string separator] when list.All(item => item is string) => Join(separator, list),
             _ => null,
         },
-        ["lowerAscii"] = static a => a is [string text] ? Map(text, char.IsAsciiLetterUpper, char.ToLowerInvariant) : null,
-        ["upperAscii"] = static a => a is [string text] ? Map(text, char.IsAsciiLetterLower, char.ToUpperInvariant) : null,
+        ["lowerAscii"] = static a => a is [string text] ? MapCharacters(text, char.IsAsciiLetterUpper, char.ToLowerInvariant) : null,
+        ["upperAscii"] = static a => a is [string text] ? MapCharacters(text, char.IsAsciiLetterLower, char.ToUpperInvariant) : null,
         ["replace"] = static a => a switch
         {
             [string text, string old, string with] => Replace(text, old, with, -1),
@@ -41,8 +41,8 @@ internal static class CelStrings
         },
         ["substring"] = static a => a switch
         {
-            [string text, long from] => Part(text, from, LengthOf(text)),
-            [string text, long from, long to] => Part(text, from, to),
+            [string text, long from] => GetSubstring(text, from, LengthOf(text)),
+            [string text, long from, long to] => GetSubstring(text, from, to),
             _ => null,
         },
         ["reverse"] = static a => a is [string text] ? string.Concat(text.EnumerateRunes().Reverse()) : null,
@@ -79,10 +79,10 @@ internal static class CelStrings
         }
     }
 
-    private static long PositionOf(string text, int at) => at < 0 ? -1 : LengthOf(text[..at]);
+    private static long ToCodePointPosition(string text, int at) => at < 0 ? -1 : LengthOf(text[..at]);
 
     /// <summary>Converts a position in code points to a UTF-16 index.</summary>
-    private static int At(string text, long position)
+    private static int ToUtf16Index(string text, long position)
     {
         var at = 0;
         var left = position;
@@ -105,17 +105,17 @@ internal static class CelStrings
         return at;
     }
 
-    private static string Part(string text, long from, long to)
+    private static string GetSubstring(string text, long from, long to)
     {
         if (from > to)
         {
             throw new CelException($"A part of a string begins at {from}, behind its end at {to}.");
         }
 
-        return text[At(text, from)..At(text, to)];
+        return text[ToUtf16Index(text, from)..ToUtf16Index(text, to)];
     }
 
-    private static string Map(string text, Func<char, bool> shouldChange, Func<char, char> change) =>
+    private static string MapCharacters(string text, Func<char, bool> shouldChange, Func<char, char> change) =>
         string.Create(text.Length, (text, shouldChange, change), static (to, from) =>
         {
             for (var i = 0; i < to.Length; i++)

@@ -24,24 +24,24 @@ internal static partial class CelTimes
         {
             [TimeSpan] => a[0],
             ["0"] => TimeSpan.Zero,
-            [string text] when TryParseDuration(text, out var duration) => InRange(duration),
+            [string text] when TryParseDuration(text, out var duration) => RequireInRange(duration),
             _ => null,
         },
-        ["getFullYear"] = Of(static time => time.Year),
-        ["getMonth"] = Of(static time => time.Month - 1),
-        ["getDate"] = Of(static time => time.Day),
-        ["getDayOfMonth"] = Of(static time => time.Day - 1),
-        ["getDayOfWeek"] = Of(static time => (int)time.DayOfWeek),
-        ["getDayOfYear"] = Of(static time => time.DayOfYear - 1),
-        ["getHours"] = Of(static time => time.Hour, static duration => duration.TotalHours),
-        ["getMinutes"] = Of(static time => time.Minute, static duration => duration.TotalMinutes),
-        ["getSeconds"] = Of(static time => time.Second, static duration => duration.TotalSeconds),
-        ["getMilliseconds"] = Of(static time => time.Millisecond, static duration => duration.Milliseconds),
+        ["getFullYear"] = CreateFieldGetter(static time => time.Year),
+        ["getMonth"] = CreateFieldGetter(static time => time.Month - 1),
+        ["getDate"] = CreateFieldGetter(static time => time.Day),
+        ["getDayOfMonth"] = CreateFieldGetter(static time => time.Day - 1),
+        ["getDayOfWeek"] = CreateFieldGetter(static time => (int)time.DayOfWeek),
+        ["getDayOfYear"] = CreateFieldGetter(static time => time.DayOfYear - 1),
+        ["getHours"] = CreateFieldGetter(static time => time.Hour, static duration => duration.TotalHours),
+        ["getMinutes"] = CreateFieldGetter(static time => time.Minute, static duration => duration.TotalMinutes),
+        ["getSeconds"] = CreateFieldGetter(static time => time.Second, static duration => duration.TotalSeconds),
+        ["getMilliseconds"] = CreateFieldGetter(static time => time.Millisecond, static duration => duration.Milliseconds),
     };
 
     /// <summary>A duration of CEL is a 64-bit number of nanoseconds.</summary>
     /// <exception cref="OverflowException">The duration is longer.</exception>
-    public static TimeSpan InRange(TimeSpan duration)
+    public static TimeSpan RequireInRange(TimeSpan duration)
     {
         if (duration.Duration().Ticks > long.MaxValue / TimeSpan.NanosecondsPerTick)
         {
@@ -80,16 +80,16 @@ internal static partial class CelTimes
     /// Builds a getter for a field of a timestamp or duration. A timestamp is read in UTC, or in the zone of the second argument, such as
     /// <c>Europe/Rome</c> or <c>+02:00</c>.
     /// </summary>
-    private static Func<object?[], object?> Of(
+    private static Func<object?[], object?> CreateFieldGetter(
         Func<DateTimeOffset, int> ofTime, Func<TimeSpan, double>? ofDuration = null) => arguments => arguments switch
     {
         [DateTimeOffset time] => (long)ofTime(time.ToUniversalTime()),
-        [DateTimeOffset time, string zone] => (long)ofTime(InZone(time, zone)),
+        [DateTimeOffset time, string zone] => (long)ofTime(ConvertToZone(time, zone)),
         [TimeSpan duration] when ofDuration is not null => (long)ofDuration(duration),
         _ => null,
     };
 
-    private static DateTimeOffset InZone(DateTimeOffset time, string zone)
+    private static DateTimeOffset ConvertToZone(DateTimeOffset time, string zone)
     {
         if (TimeSpan.TryParseExact(zone.TrimStart('+', '-'), @"hh\:mm", CultureInfo.InvariantCulture, out var offset))
         {

@@ -18,10 +18,10 @@ internal sealed record CelType(string Name)
     public static CelType Of(object? value) => value switch
     {
         ValueMap { Name: { } name } => new CelType(name),
-        _ => Known[NameOf(value)],
+        _ => Known[GetTypeName(value)],
     };
 
-    private static string NameOf(object? value) => value switch
+    private static string GetTypeName(object? value) => value switch
     {
         null => "null_type",
         bool => "bool",

@@ -11,8 +11,8 @@ internal static class AesSiv
 
     public static byte[] Encrypt(byte[] key, ReadOnlySpan<byte> associated, ReadOnlySpan<byte> plain)
     {
-        var iv = SyntheticIv(key, associated, plain);
-        return [.. iv, .. Count(key, iv, plain)];
+        var iv = ComputeSyntheticIv(key, associated, plain);
+        return [.. iv, .. ApplyCounterMode(key, iv, plain)];
     }
 
     /// <exception cref="CryptographicException">The data was changed, or encrypted with another key.</exception>
@@ -23,8 +23,8 @@ internal static class AesSiv
             throw new AuthenticationTagMismatchException();
         }
 
-        var plain = Count(key, data[..Block], data[Block..]);
-        if (!CryptographicOperations.FixedTimeEquals(SyntheticIv(key, associated, plain), data[..Block]))
+        var plain = ApplyCounterMode(key, data[..Block], data[Block..]);
+        if (!CryptographicOperations.FixedTimeEquals(ComputeSyntheticIv(key, associated, plain), data[..Block]))
         {
             throw new AuthenticationTagMismatchException();
         }
@@ -33,30 +33,30 @@ internal static class AesSiv
     }
 
     /// <summary>S2V, section 2.4.</summary>
-    private static byte[] SyntheticIv(byte[] key, ReadOnlySpan<byte> associated, ReadOnlySpan<byte> plain)
+    private static byte[] ComputeSyntheticIv(byte[] key, ReadOnlySpan<byte> associated, ReadOnlySpan<byte> plain)
     {
         using var aes = Aes.Create();
         aes.Key = key[..(key.Length / 2)];
-        var sum = Twice(Cmac(aes, new byte[Block])) ^ Cmac(aes, associated);
-        var last = plain.Length >= Block ? plain.ToArray() : Padded(plain);
-        XorEnd(last, plain.Length >= Block ? sum : Twice(sum));
+        var sum = DoubleBlock(ComputeCmac(aes, new byte[Block])) ^ ComputeCmac(aes, associated);
+        var last = plain.Length >= Block ? plain.ToArray() : PadToBlock(plain);
+        XorLastBlock(last, plain.Length >= Block ? sum : DoubleBlock(sum));
         var iv = new byte[Block];
-        BinaryPrimitives.WriteUInt128BigEndian(iv, Cmac(aes, last));
+        BinaryPrimitives.WriteUInt128BigEndian(iv, ComputeCmac(aes, last));
         return iv;
     }
 
     /// <summary>AES-CMAC of RFC 4493: the last block of CBC, after a subkey is mixed into the last block of the data.</summary>
-    private static UInt128 Cmac(Aes aes, ReadOnlySpan<byte> data)
+    private static UInt128 ComputeCmac(Aes aes, ReadOnlySpan<byte> data)
     {
-        var subkey = Twice(BinaryPrimitives.ReadUInt128BigEndian(aes.EncryptEcb(new byte[Block], PaddingMode.None)));
+        var subkey = DoubleBlock(BinaryPrimitives.ReadUInt128BigEndian(aes.EncryptEcb(new byte[Block], PaddingMode.None)));
         var isWhole = data.Length > 0 && data.Length % Block == 0;
-        var blocks = isWhole ? data.ToArray() : Padded(data);
-        XorEnd(blocks, isWhole ? subkey : Twice(subkey));
+        var blocks = isWhole ? data.ToArray() : PadToBlock(data);
+        XorLastBlock(blocks, isWhole ? subkey : DoubleBlock(subkey));
         return BinaryPrimitives.ReadUInt128BigEndian(aes.EncryptCbc(blocks, new byte[Block], PaddingMode.None).AsSpan(^Block));
     }
 
     /// <summary>Counter mode, which encrypts and decrypts. Bits 31 and 63 of the first counter are cleared (section 2.5).</summary>
-    private static byte[] Count(byte[] key, ReadOnlySpan<byte> iv, ReadOnlySpan<byte> data)
+    private static byte[] ApplyCounterMode(byte[] key, ReadOnlySpan<byte> iv, ReadOnlySpan<byte> data)
     {
         var counter = BinaryPrimitives.ReadUInt128BigEndian(iv) & ~(UInt128)0x8000_0000_8000_0000;
         var counters = new byte[(data.Length + Block - 1) / Block * Block];
@@ -77,9 +77,9 @@ internal static class AesSiv
     }
 
     /// <summary>Doubles in GF(2^128), without a branch on the secret value.</summary>
-    private static UInt128 Twice(UInt128 value) => (value << 1) ^ ((value >> 127) * 0x87);
+    private static UInt128 DoubleBlock(UInt128 value) => (value << 1) ^ ((value >> 127) * 0x87);
 
-    private static byte[] Padded(ReadOnlySpan<byte> data)
+    private static byte[] PadToBlock(ReadOnlySpan<byte> data)
     {
         var padded = new byte[((data.Length / Block) + 1) * Block];
         data.CopyTo(padded);
@@ -87,6 +87,6 @@ internal static class AesSiv
         return padded;
     }
 
-    private static void XorEnd(Span<byte> data, UInt128 value) =>
+    private static void XorLastBlock(Span<byte> data, UInt128 value) =>
         BinaryPrimitives.WriteUInt128BigEndian(data[^Block..], BinaryPrimitives.ReadUInt128BigEndian(data[^Block..]) ^ value);
 }

@@ -21,7 +21,7 @@ internal sealed class DataKey(string algorithm, byte[] secret, int version = 1)
 
     /// <summary>A new random key in its stored form.</summary>
     public static byte[] Generate(string algorithm) =>
-        [(byte)TagOf(algorithm), (byte)BytesOf(algorithm), .. RandomNumberGenerator.GetBytes(BytesOf(algorithm))];
+        [(byte)GetKeyFieldTag(algorithm), (byte)GetKeyLength(algorithm), .. RandomNumberGenerator.GetBytes(GetKeyLength(algorithm))];
 
     /// <exception cref="CryptographicException">The bytes are no stored key of this algorithm.</exception>
     public static DataKey Parse(string algorithm, byte[] stored, int version)
@@ -31,14 +31,14 @@ internal sealed class DataKey(string algorithm, byte[] secret, int version = 1)
             using var fields = new CodedInputStream(stored);
             for (var tag = fields.ReadTag(); tag != 0; tag = fields.ReadTag())
             {
-                if (tag != TagOf(algorithm))
+                if (tag != GetKeyFieldTag(algorithm))
                 {
                     fields.SkipLastField();
                     continue;
                 }
 
                 var secret = fields.ReadBytes();
-                if (secret.Length == BytesOf(algorithm))
+                if (secret.Length == GetKeyLength(algorithm))
                 {
                     return new DataKey(algorithm, secret.ToByteArray(), version);
                 }
@@ -85,7 +85,7 @@ internal sealed class DataKey(string algorithm, byte[] secret, int version = 1)
         return plain;
     }
 
-    private static uint TagOf(string algorithm) => WireFormat.MakeTag(algorithm == Aes256Siv ? 2 : 3, WireFormat.WireType.LengthDelimited);
+    private static uint GetKeyFieldTag(string algorithm) => WireFormat.MakeTag(algorithm == Aes256Siv ? 2 : 3, WireFormat.WireType.LengthDelimited);
 
-    private static int BytesOf(string algorithm) => algorithm switch { Aes128Gcm => 16, Aes256Gcm => 32, _ => 64 };
+    private static int GetKeyLength(string algorithm) => algorithm switch { Aes128Gcm => 16, Aes256Gcm => 32, _ => 64 };
 }

@@ -59,7 +59,7 @@ internal sealed class EncryptionRule
     public KeyName? FixedKey => _ownerField is null && (_writes || _key.ExpiryDays == 0) ? _key : null;
 
     /// <summary>Whether a rule means a field. A rule without tags means all, and so the fields of a record instead of the record itself.</summary>
-    public static bool Means(SchemaRule rule, SchemaRules set, FieldContext place)
+    public static bool AppliesToField(SchemaRule rule, SchemaRules set, FieldContext place)
     {
         if (rule.Tags.Count == 0)
         {
@@ -69,7 +69,7 @@ internal sealed class EncryptionRule
         return rule.Tags.Intersect(place.Tags.Concat(set.TagsOf(place.FullName))).Any();
     }
 
-    public byte[] RunOnPayload(ReadOnlySpan<byte> data, IDataKeys? keys) => Run(data, _key, keys);
+    public byte[] RunOnPayload(ReadOnlySpan<byte> data, IDataKeys? keys) => EncryptOrDecrypt(data, _key, keys);
 
     public object? RunOnFields(object? message, DataValues values, IDataKeys? keys)
     {
@@ -78,43 +78,43 @@ internal sealed class EncryptionRule
             RequireOwnerInClear(message, values);
         }
 
-        return _writes ? Encrypt(message, values, keys) : Decrypt(message, values, keys);
+        return _writes ? EncryptFields(message, values, keys) : DecryptFields(message, values, keys);
     }
 
-    private static FormatException Unfit(FieldContext place) =>
+    private static FormatException CreateUnencryptableError(FieldContext place) =>
         new($"{place.FullName} cannot be encrypted: the schema must declare it as a string or as bytes, under exactly its name.");
 
-    private object? Decrypt(object? message, DataValues values, IDataKeys? keys)
+    private object? DecryptFields(object? message, DataValues values, IDataKeys? keys)
     {
         KeyName? key = null;
-        return ChangeMeant(message, values, (place, value) => (place.TypeName, value) switch
+        return ChangeSelectedFields(message, values, (place, value) => (place.TypeName, value) switch
         {
             // No ciphertext is empty: that is the default of a field that its writer did not have or did not set.
-            ("STRING", string { Length: > 0 } text) => Encoding.UTF8.GetString(Run(Convert.FromBase64String(text), key ??= KeyOf(message), keys)),
-            ("BYTES", byte[] { Length: > 0 } bytes) => Run(bytes, key ??= KeyOf(message), keys),
+            ("STRING", string { Length: > 0 } text) => Encoding.UTF8.GetString(EncryptOrDecrypt(Convert.FromBase64String(text), key ??= ResolveKeyName(message), keys)),
+            ("BYTES", byte[] { Length: > 0 } bytes) => EncryptOrDecrypt(bytes, key ??= ResolveKeyName(message), keys),
             _ => value,
         });
     }
 
-    private object? Encrypt(object? message, DataValues values, IDataKeys? keys)
+    private object? EncryptFields(object? message, DataValues values, IDataKeys? keys)
     {
         KeyName? key = null;
         List<(FieldContext Place, string Plain, string Cipher)> texts = [];
         List<(FieldContext Place, string Text)> unreached = [];
-        var result = ChangeMeant(message, values, (place, value) =>
+        var result = ChangeSelectedFields(message, values, (place, value) =>
         {
             switch (place.TypeName, value)
             {
                 case ("STRING", string text):
-                    texts.Add((place, text, Convert.ToBase64String(Run(Encoding.UTF8.GetBytes(text), key ??= KeyOf(message), keys))));
+                    texts.Add((place, text, Convert.ToBase64String(EncryptOrDecrypt(Encoding.UTF8.GetBytes(text), key ??= ResolveKeyName(message), keys))));
                     return texts[^1].Cipher;
                 case ("BYTES", byte[] bytes):
-                    return Run(bytes, key ??= KeyOf(message), keys);
+                    return EncryptOrDecrypt(bytes, key ??= ResolveKeyName(message), keys);
                 case (FieldContext.Other, string text) when values is JsonSchemaValues:
                     unreached.Add((place, text));
                     return text;
                 default:
-                    throw Unfit(place);
+                    throw CreateUnencryptableError(place);
             }
         });
         if (values is JsonSchemaValues)
@@ -123,20 +123,20 @@ internal sealed class EncryptionRule
             var done = texts.SelectMany(text => new object[] { text.Plain, text.Cipher }).ToHashSet(ReferenceEqualityComparer.Instance);
             if (unreached.Find(entry => !done.Contains(entry.Text)).Place is { } clear)
             {
-                throw Unfit(clear);
+                throw CreateUnencryptableError(clear);
             }
 
-            RequireFoundAgain(result, values, texts.Select(text => text.Place));
+            RequireReadersFindFields(result, values, texts.Select(text => text.Place));
         }
 
         return result;
     }
 
     /// <summary>Readers choose among a JSON schema's alternatives by the encrypted data, which a pattern or a length may not accept.</summary>
-    private void RequireFoundAgain(object? encrypted, DataValues values, IEnumerable<FieldContext> places)
+    private void RequireReadersFindFields(object? encrypted, DataValues values, IEnumerable<FieldContext> places)
     {
         List<string> found = [];
-        ChangeMeant(encrypted, values, (place, value) =>
+        ChangeSelectedFields(encrypted, values, (place, value) =>
         {
             if (place.TypeName == "STRING")
             {
@@ -160,7 +160,7 @@ internal sealed class EncryptionRule
         values.ChangeFields(message, (place, value) =>
         {
             var isOwner = value is not null && place.Name == _ownerField && ReferenceEquals(place.Message, message);
-            if (isOwner && rulesUpToThis.Any(rule => rule.Type != Payload && Means(rule, _set, place)))
+            if (isOwner && rulesUpToThis.Any(rule => rule.Type != Payload && AppliesToField(rule, _set, place)))
             {
                 throw new FormatException($"{place.FullName} names the owner of the key, so it cannot be encrypted.");
             }
@@ -169,10 +169,10 @@ internal sealed class EncryptionRule
         });
     }
 
-    private object? ChangeMeant(object? message, DataValues values, FieldChange change) =>
-        values.ChangeFields(message, (place, value) => value is not null && Means(_rule, _set, place) ? change(place, value) : value);
+    private object? ChangeSelectedFields(object? message, DataValues values, FieldChange change) =>
+        values.ChangeFields(message, (place, value) => value is not null && AppliesToField(_rule, _set, place) ? change(place, value) : value);
 
-    private KeyName KeyOf(object? message)
+    private KeyName ResolveKeyName(object? message)
     {
         if (_ownerField is null)
         {
@@ -187,7 +187,7 @@ internal sealed class EncryptionRule
         throw new FormatException($"The field '{_ownerField}' names the owner of the key, and has no text and no whole number.");
     }
 
-    private byte[] Run(ReadOnlySpan<byte> data, KeyName name, IDataKeys? keys)
+    private byte[] EncryptOrDecrypt(ReadOnlySpan<byte> data, KeyName name, IDataKeys? keys)
     {
         if (keys is null)
         {

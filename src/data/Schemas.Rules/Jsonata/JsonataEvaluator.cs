@@ -91,7 +91,7 @@ internal sealed class JsonataEvaluator
         _depth++;
         var value = node.Kind is JsonataKind.Name or JsonataKind.Path
             ? WalkPath(node, input, scope)
-            : ApplyFilters(node, EvaluateAlone(node, input, scope, isLast && node is { Filters: [], Group: null, KeepsArray: false }), scope);
+            : ApplyFilters(node, EvaluateWithoutFilters(node, input, scope, isLast && node is { Filters: [], Group: null, KeepsArray: false }), scope);
         if (node.Group is { } group)
         {
             value = MakeObject(group, value, scope);
@@ -101,7 +101,7 @@ internal sealed class JsonataEvaluator
         return JsonataValues.Collapse(value);
     }
 
-    private object? EvaluateAlone(JsonataNode node, object? input, JsonataScope scope, bool isLast)
+    private object? EvaluateWithoutFilters(JsonataNode node, object? input, JsonataScope scope, bool isLast)
     {
         switch (node.Kind)
         {
@@ -113,7 +113,7 @@ internal sealed class JsonataEvaluator
                 return LookUpVariable(node.Text, input, scope);
             case JsonataKind.Wildcard:
                 var members = new JsonataList();
-                foreach (var member in input is ValueMap map ? [.. map.Values] : ContextOf(input) as IReadOnlyList<object?> ?? [])
+                foreach (var member in input is ValueMap map ? [.. map.Values] : GetContextValue(input) as IReadOnlyList<object?> ?? [])
                 {
                     members.AddAll(member);
                 }
@@ -142,11 +142,11 @@ internal sealed class JsonataEvaluator
                 return bound;
             case JsonataKind.Call:
                 var call = new JsonataCall(
-                    FunctionAt(node, input, scope), [.. node.Parts.Skip(1).Select(argument => Evaluate(argument, input, scope))], ContextOf(input));
+                    ResolveCalledFunction(node, input, scope), [.. node.Parts.Skip(1).Select(argument => Evaluate(argument, input, scope))], GetContextValue(input));
                 return isLast ? call : call.Run();
             case JsonataKind.PartialCall:
-                return Bind(
-                    FunctionAt(node, input, scope),
+                return BindPartialArguments(
+                    ResolveCalledFunction(node, input, scope),
                     [.. node.Parts.Skip(1).Select(argument =>
                         argument.Kind == JsonataKind.Placeholder ? argument : Evaluate(argument, input, scope))]);
             case JsonataKind.Lambda:
@@ -161,7 +161,7 @@ internal sealed class JsonataEvaluator
                     return Evaluate(node.Parts[0], input, within, isLast: true);
                 });
             case JsonataKind.Update:
-                return new JsonataFunction(1, arguments => Update(node, arguments[0], scope), UpdateSignature);
+                return new JsonataFunction(1, arguments => ApplyTransform(node, arguments[0], scope), UpdateSignature);
             default:
                 throw new JsonataException("A question mark stands for an argument, and not alone.");
         }
@@ -172,7 +172,7 @@ internal sealed class JsonataEvaluator
         switch (name)
         {
             case "":
-                return ContextOf(input);
+                return GetContextValue(input);
             case "$":
                 return _root;
             default:
@@ -204,7 +204,7 @@ internal sealed class JsonataEvaluator
         return hasElseBranch ? Evaluate(node.Parts[2], input, scope, isLast) : Nothing;
     }
 
-    private object? ContextOf(object? input) => ReferenceEquals(input, _input) ? _root : input;
+    private object? GetContextValue(object? input) => ReferenceEquals(input, _input) ? _root : input;
 
     /// <summary>Evaluates a path: applies each step to every result of the previous step.</summary>
     private object? WalkPath(JsonataNode path, object? input, JsonataScope scope)
@@ -217,7 +217,7 @@ internal sealed class JsonataEvaluator
             if (step.Kind == JsonataKind.Sort)
             {
                 var sorted = new JsonataList();
-                sorted.AddAll(ApplyFilters(step, Sort(step, current, scope), scope));
+                sorted.AddAll(ApplyFilters(step, SortByTerms(step, current, scope), scope));
                 current = sorted;
                 continue;
             }
@@ -325,7 +325,7 @@ internal sealed class JsonataEvaluator
             var kept = new JsonataList();
             if (filter is { Kind: JsonataKind.Literal, Value: long or double })
             {
-                var at = PositionOf(filter.Value, items.Count);
+                var at = ToListIndex(filter.Value, items.Count);
                 if (at >= 0 && at < items.Count)
                 {
                     // An item that is an array stays an array, even with a single item.
@@ -342,7 +342,7 @@ internal sealed class JsonataEvaluator
                     RuleBudget.Spend(positions.Count);
                     var selectsByPosition = positions.Count > 0 && positions.All(ValueOrder.IsNumber);
                     var isSelected = selectsByPosition
-                        ? positions.Any(position => PositionOf(position, items.Count) == i)
+                        ? positions.Any(position => ToListIndex(position, items.Count) == i)
                         : JsonataValues.IsTrue(test);
                     if (isSelected)
                     {
@@ -363,7 +363,7 @@ internal sealed class JsonataEvaluator
     }
 
     /// <summary>Converts a number in a filter to an index. Negative numbers count from the end.</summary>
-    private static int PositionOf(object? position, int count)
+    private static int ToListIndex(object? position, int count)
     {
         var at = Math.Floor(JsonataValues.NumberOf(position)!.Value);
         return (int)Math.Clamp(at < 0 ? at + count : at, -1, int.MaxValue);
@@ -433,7 +433,7 @@ internal sealed class JsonataEvaluator
         return result;
     }
 
-    private JsonataList Sort(JsonataNode node, IReadOnlyList<object?> items, JsonataScope scope)
+    private JsonataList SortByTerms(JsonataNode node, IReadOnlyList<object?> items, JsonataScope scope)
     {
         var keyed = items.Select(item => (Item: item, Keys: node.Parts.Select(term => Evaluate(term, item, scope)).ToArray())).ToList();
         var sorted = new JsonataList();
@@ -475,7 +475,7 @@ internal sealed class JsonataEvaluator
         }
     }
 
-    private object? Update(JsonataNode node, object? value, JsonataScope scope)
+    private object? ApplyTransform(JsonataNode node, object? value, JsonataScope scope)
     {
         var copy = JsonataValues.Copy(value);
         foreach (var place in JsonataValues.ListOf(Evaluate(node.Parts[0], copy, scope)).OfType<ValueMap>())
@@ -502,11 +502,11 @@ internal sealed class JsonataEvaluator
         return copy;
     }
 
-    private JsonataFunction FunctionAt(JsonataNode call, object? input, JsonataScope scope) =>
+    private JsonataFunction ResolveCalledFunction(JsonataNode call, object? input, JsonataScope scope) =>
         Evaluate(call.Parts[0], input, scope) as JsonataFunction
         ?? throw new JsonataException($"There is no function '{(call.Parts[0].Kind == JsonataKind.Variable ? "$" : "")}{call.Parts[0].Text}'.");
 
-    private static JsonataFunction Bind(JsonataFunction function, IReadOnlyList<object?> known)
+    private static JsonataFunction BindPartialArguments(JsonataFunction function, IReadOnlyList<object?> known)
     {
         var placeholders = Enumerable.Range(0, known.Count).Where(position => known[position] is JsonataNode).ToList();
         return new JsonataFunction(placeholders.Count, given =>

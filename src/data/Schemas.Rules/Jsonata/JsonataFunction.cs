@@ -34,7 +34,7 @@ internal sealed record JsonataCall(JsonataFunction Function, IReadOnlyList<objec
         {
             if (function.Signature is { } signature)
             {
-                arguments = signature.Fit(arguments, context) ?? throw call.Rejected();
+                arguments = signature.BindArguments(arguments, context) ?? throw call.Rejected();
             }
 
             result = function.Code(arguments);

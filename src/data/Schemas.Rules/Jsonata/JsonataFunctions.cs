@@ -9,7 +9,7 @@ internal static class JsonataFunctions
 
     private static readonly Dictionary<string, JsonataBuiltIn> General = new()
     {
-        ["count"] = new("a", static a => (long)ItemsOf(a).Count, TakesNothing: true),
+        ["count"] = new("a", static a => (long)GetInputItems(a).Count, TakesNothing: true),
         ["boolean"] = new("x-", static a => JsonataValues.IsTrue(a[0])),
         ["not"] = new("x-", static a => !JsonataValues.IsTrue(a[0])),
         ["exists"] = new("x", static a => a[0] != Nothing, TakesNothing: true),
@@ -24,33 +24,33 @@ internal static class JsonataFunctions
             _ => "number",
         }),
         ["append"] = new("xx", static a => AppendLists(a[0], a[1]), TakesNothing: true),
-        ["reverse"] = new("a", static a => JsonataList.Array(ItemsOf(a).Reverse())),
-        ["shuffle"] = new("a", static a => JsonataList.Array(ItemsOf(a).Shuffle())),
-        ["distinct"] = new("x", static a => a[0] is IReadOnlyList<object?> list ? JsonataList.Array(list.Distinct(ValueMap.ByValue)) : Or(a[0])),
+        ["reverse"] = new("a", static a => JsonataList.Array(GetInputItems(a).Reverse())),
+        ["shuffle"] = new("a", static a => JsonataList.Array(GetInputItems(a).Shuffle())),
+        ["distinct"] = new("x", static a => a[0] is IReadOnlyList<object?> list ? JsonataList.Array(list.Distinct(ValueMap.ByValue)) : WrapNull(a[0])),
         ["zip"] = new("a+", ZipLists, TakesNothing: true),
-        ["sort"] = new("af?", static a => Sort(ItemsOf(a), a[1] as JsonataFunction)),
-        ["keys"] = new("x-", static a => JsonataList.Found(ItemsOf(a).OfType<ValueMap>().SelectMany(map => map.Keys).Distinct())),
-        ["lookup"] = new("x-s", static a => Or(a[1] is string name ? JsonataEvaluator.Find(name, a[0]) : Nothing)),
-        ["spread"] = new("x-", static a => Or(Spread(a[0]))),
-        ["merge"] = new("a<o>", static a => ObjectOf(ItemsOf(a).SelectMany(map => (ValueMap)map!))),
-        ["map"] = new("af", static a => JsonataList.Found(ItemsOf(a).Select((item, i) => Call(a, item, (long)i)).Where(value => value != Nothing))),
-        ["filter"] = new("af", static a => JsonataList.Found(ItemsOf(a).Where((item, i) => JsonataValues.IsTrue(Call(a, item, (long)i))))),
+        ["sort"] = new("af?", static a => SortItems(GetInputItems(a), a[1] as JsonataFunction)),
+        ["keys"] = new("x-", static a => JsonataList.Found(GetInputItems(a).OfType<ValueMap>().SelectMany(map => map.Keys).Distinct())),
+        ["lookup"] = new("x-s", static a => WrapNull(a[1] is string name ? JsonataEvaluator.Find(name, a[0]) : Nothing)),
+        ["spread"] = new("x-", static a => WrapNull(SpreadMembers(a[0]))),
+        ["merge"] = new("a<o>", static a => CreateObject(GetInputItems(a).SelectMany(map => (ValueMap)map!))),
+        ["map"] = new("af", static a => JsonataList.Found(GetInputItems(a).Select((item, i) => InvokeCallback(a, item, (long)i)).Where(value => value != Nothing))),
+        ["filter"] = new("af", static a => JsonataList.Found(GetInputItems(a).Where((item, i) => JsonataValues.IsTrue(InvokeCallback(a, item, (long)i))))),
         ["single"] = new("af?", FindSingleItem),
         ["reduce"] = new("afx?", ReduceItems),
         ["each"] = new("o-f", static a =>
-            JsonataList.Found(((ValueMap)a[0]!).Select(member => Call(a, member.Value, member.Key)).Where(value => value != Nothing))),
+            JsonataList.Found(((ValueMap)a[0]!).Select(member => InvokeCallback(a, member.Value, member.Key)).Where(value => value != Nothing))),
         ["sift"] = new("o-f", FilterMembers),
         ["error"] = new("s?", static a => throw new JsonataException(a[0] as string ?? "$error() function evaluated"), TakesNothing: true),
         ["assert"] = new("bs?", static a => AssertCondition(a[0], a[1] as string), TakesNothing: true),
     };
 
     private static readonly Dictionary<string, JsonataFunction> All = General.Concat(JsonataStrings.Functions).Concat(JsonataNumbers.Functions)
-        .ToDictionary(function => function.Key, function => Create(function.Key, function.Value));
+        .ToDictionary(function => function.Key, function => CreateFunction(function.Key, function.Value));
 
     /// <returns>Null if there is no such function.</returns>
     public static JsonataFunction? Find(string name) => All.GetValueOrDefault(name);
 
-    private static JsonataFunction Create(string name, JsonataBuiltIn function)
+    private static JsonataFunction CreateFunction(string name, JsonataBuiltIn function)
     {
         var signature = new JsonataSignature(function.Signature);
         // '$map($, $string)' must not pass the index of an item as the flag for indenting.
@@ -85,12 +85,12 @@ internal static class JsonataFunctions
     {
         if (first == Nothing)
         {
-            return Or(second);
+            return WrapNull(second);
         }
 
         if (second == Nothing)
         {
-            return Or(first);
+            return WrapNull(first);
         }
 
         return JsonataList.Array([.. JsonataValues.ListOf(first), .. JsonataValues.ListOf(second)]);
@@ -107,22 +107,22 @@ internal static class JsonataFunctions
     private static object FilterMembers(IReadOnlyList<object?> arguments)
     {
         var members = (ValueMap)arguments[0]!;
-        var matching = ObjectOf(members.Where(member => JsonataValues.IsTrue(Call(arguments, member.Value, member.Key))));
+        var matching = CreateObject(members.Where(member => JsonataValues.IsTrue(InvokeCallback(arguments, member.Value, member.Key))));
         return matching.Count > 0 ? matching : Nothing;
     }
 
     private static object FindSingleItem(IReadOnlyList<object?> arguments)
     {
         var hasPredicate = arguments[1] != Nothing;
-        var found = ItemsOf(arguments)
-            .Where((item, index) => !hasPredicate || JsonataValues.IsTrue(Call(arguments, item, (long)index)))
+        var found = GetInputItems(arguments)
+            .Where((item, index) => !hasPredicate || JsonataValues.IsTrue(InvokeCallback(arguments, item, (long)index)))
             .ToList();
         if (found.Count != 1)
         {
             throw new JsonataException($"'$single' has found {found.Count} values.");
         }
 
-        return Or(found[0]);
+        return WrapNull(found[0]);
     }
 
     private static object? ReduceItems(IReadOnlyList<object?> arguments)
@@ -132,7 +132,7 @@ internal static class JsonataFunctions
             return null;
         }
 
-        var items = ItemsOf(arguments);
+        var items = GetInputItems(arguments);
         var result = arguments[2];
         var start = 0;
         if (result == Nothing && items.Count > 0)
@@ -147,7 +147,7 @@ internal static class JsonataFunctions
             result = reducer.Call(result, items[i], (long)i, arguments[0]);
         }
 
-        return Or(result);
+        return WrapNull(result);
     }
 
     private static object AssertCondition(object? condition, string? message)
@@ -161,13 +161,13 @@ internal static class JsonataFunctions
     }
 
     /// <summary>The items of the first argument.</summary>
-    private static IReadOnlyList<object?> ItemsOf(IReadOnlyList<object?> arguments) => JsonataValues.ListOf(arguments[0]);
+    private static IReadOnlyList<object?> GetInputItems(IReadOnlyList<object?> arguments) => JsonataValues.ListOf(arguments[0]);
 
     /// <summary>Calls the callback (the second argument) for one item or member of the first argument.</summary>
-    private static object? Call(IReadOnlyList<object?> arguments, object? value, object key) =>
+    private static object? InvokeCallback(IReadOnlyList<object?> arguments, object? value, object key) =>
         ((JsonataFunction)arguments[1]!).Call(value, key, arguments[0]);
 
-    private static ValueMap ObjectOf(IEnumerable<KeyValuePair<object, object?>> members)
+    private static ValueMap CreateObject(IEnumerable<KeyValuePair<object, object?>> members)
     {
         var map = new ValueMap();
         foreach (var (key, value) in members)
@@ -179,28 +179,28 @@ internal static class JsonataFunctions
     }
 
     /// <summary>An object for each member of an object, or of the objects in an array.</summary>
-    private static object? Spread(object? value)
+    private static object? SpreadMembers(object? value)
     {
         RuntimeHelpers.EnsureSufficientExecutionStack();
         return value switch
         {
-            ValueMap map => JsonataList.Found(map.Select(Single)),
-            IReadOnlyList<object?> { Count: > 0 } list => JsonataList.Array(list.SelectMany(item => JsonataValues.ListOf(Spread(item)))),
+            ValueMap map => JsonataList.Found(map.Select(CreateSingleMemberObject)),
+            IReadOnlyList<object?> { Count: > 0 } list => JsonataList.Array(list.SelectMany(item => JsonataValues.ListOf(SpreadMembers(item)))),
             IReadOnlyList<object?> => Nothing,
             _ => value,
         };
     }
 
-    private static object? Single(KeyValuePair<object, object?> member)
+    private static object? CreateSingleMemberObject(KeyValuePair<object, object?> member)
     {
         RuleBudget.SpendOnMap();
         return new ValueMap { [member.Key] = member.Value };
     }
 
-    private static object Or(object? value) => value ?? JsonataBuiltIn.Null;
+    private static object WrapNull(object? value) => value ?? JsonataBuiltIn.Null;
 
     /// <param name="isBehind">Returns true if its first argument belongs after its second. Null for the natural order of numbers or strings.</param>
-    private static JsonataList Sort(IReadOnlyList<object?> items, JsonataFunction? isBehind)
+    private static JsonataList SortItems(IReadOnlyList<object?> items, JsonataFunction? isBehind)
     {
         if (isBehind is null && items.Count > 1 && !items.All(ValueOrder.IsNumber) && !items.All(item => item is string))
         {

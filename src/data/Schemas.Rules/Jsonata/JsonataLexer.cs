@@ -58,7 +58,7 @@ internal sealed class JsonataLexer(string text)
             _at = end + 1;
             if (end < 0)
             {
-                throw Wrong(start, "a name in backticks has no end");
+                throw CreateSyntaxError(start, "a name in backticks has no end");
             }
 
             return new JsonataToken(JsonataTokenKind.Name, text[(start + 1)..end], start);
@@ -100,7 +100,7 @@ internal sealed class JsonataLexer(string text)
     /// <param name="start">The position of its opening angle bracket.</param>
     public JsonataSignature ReadSignature(int start)
     {
-        _at = JsonataSignature.EndOf(text, start) + 1;
+        _at = JsonataSignature.FindClosingBracket(text, start) + 1;
         return new JsonataSignature(string.Concat(text[(start + 1)..(_at - 1)].Where(character => !char.IsWhiteSpace(character))));
     }
 
@@ -117,7 +117,7 @@ internal sealed class JsonataLexer(string text)
             var end = text.IndexOf("*/", _at + 2, StringComparison.Ordinal);
             if (end < 0)
             {
-                throw Wrong(_at, "a comment has no end");
+                throw CreateSyntaxError(_at, "a comment has no end");
             }
 
             _at = end + 2;
@@ -137,7 +137,7 @@ internal sealed class JsonataLexer(string text)
         var digits = text[start.._at];
         if (!double.TryParse(digits, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) || !double.IsFinite(number))
         {
-            throw Wrong(start, $"'{digits}' is no number");
+            throw CreateSyntaxError(start, $"'{digits}' is no number");
         }
 
         var value = long.TryParse(digits, out var whole) ? whole : JsonataValues.Simplify(number);
@@ -156,7 +156,7 @@ internal sealed class JsonataLexer(string text)
                 _at += flags.Length;
                 if (pattern.Length == 0)
                 {
-                    throw Wrong(start, "a pattern is empty");
+                    throw CreateSyntaxError(start, "a pattern is empty");
                 }
 
                 return new JsonataToken(JsonataTokenKind.Pattern, pattern, start, JsonataPatterns.Read(pattern, flags));
@@ -169,7 +169,7 @@ internal sealed class JsonataLexer(string text)
             }
         }
 
-        throw Wrong(start, "a pattern has no end");
+        throw CreateSyntaxError(start, "a pattern has no end");
     }
 
     private string ReadText(char quote)
@@ -203,7 +203,7 @@ internal sealed class JsonataLexer(string text)
                 'u' when _at + 4 < text.Length
                     && ushort.TryParse(text.AsSpan(_at + 1, 4), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var code) =>
                         (char)code,
-                _ => throw Wrong(_at, $"'\\{escape}' is no escape"),
+                _ => throw CreateSyntaxError(_at, $"'\\{escape}' is no escape"),
             });
             if (escape == 'u')
             {
@@ -211,8 +211,8 @@ internal sealed class JsonataLexer(string text)
             }
         }
 
-        throw Wrong(start, "a string has no end");
+        throw CreateSyntaxError(start, "a string has no end");
     }
 
-    private static JsonataException Wrong(int at, string problem) => new($"The expression is no JSONata: {problem}, at character {at + 1}.");
+    private static JsonataException CreateSyntaxError(int at, string problem) => new($"The expression is no JSONata: {problem}, at character {at + 1}.");
 }

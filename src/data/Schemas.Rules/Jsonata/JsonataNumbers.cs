@@ -15,21 +15,21 @@ internal static partial class JsonataNumbers
         {
             true => 1L,
             false => 0L,
-            string text => Parse(text) is { } number ? JsonataValues.Simplify(number) : null,
+            string text => ParseNumber(text) is { } number ? JsonataValues.Simplify(number) : null,
             var number => number,
         }),
-        ["abs"] = Of("n-", static (x, _) => Math.Abs(x)),
-        ["floor"] = Of("n-", static (x, _) => Math.Floor(x)),
-        ["ceil"] = Of("n-", static (x, _) => Math.Ceiling(x)),
-        ["sqrt"] = Of("n-", static (x, _) => Math.Sqrt(x)),
-        ["power"] = Of("n-n", static (x, y) => Math.Pow(x, y ?? double.NaN)),
-        ["round"] = Of("n-n?", static (x, digits) => Round(x, (int)Math.Clamp(digits ?? 0, -1000, 1000))),
+        ["abs"] = CreateNumericFunction("n-", static (x, _) => Math.Abs(x)),
+        ["floor"] = CreateNumericFunction("n-", static (x, _) => Math.Floor(x)),
+        ["ceil"] = CreateNumericFunction("n-", static (x, _) => Math.Ceiling(x)),
+        ["sqrt"] = CreateNumericFunction("n-", static (x, _) => Math.Sqrt(x)),
+        ["power"] = CreateNumericFunction("n-n", static (x, y) => Math.Pow(x, y ?? double.NaN)),
+        ["round"] = CreateNumericFunction("n-n?", static (x, digits) => RoundHalfToEven(x, (int)Math.Clamp(digits ?? 0, -1000, 1000))),
         ["random"] = new("", static _ => Random.Shared.NextDouble()),
         ["formatBase"] = new("n-n?", static args => FormatInBase(args[0], args[1])),
-        ["sum"] = OfAll(static numbers => numbers.Sum()),
-        ["max"] = OfAll(static numbers => numbers.Max()),
-        ["min"] = OfAll(static numbers => numbers.Min()),
-        ["average"] = OfAll(static numbers => numbers.Average()),
+        ["sum"] = CreateAggregateFunction(static numbers => numbers.Sum()),
+        ["max"] = CreateAggregateFunction(static numbers => numbers.Max()),
+        ["min"] = CreateAggregateFunction(static numbers => numbers.Min()),
+        ["average"] = CreateAggregateFunction(static numbers => numbers.Average()),
         ["now"] = new("", static _ => Format(DateTimeOffset.UtcNow)),
         ["millis"] = new("", static _ => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()),
         ["fromMillis"] = new("n-", static args => Format(DateTimeOffset.FromUnixTimeMilliseconds((long)JsonataValues.NumberOf(args[0])!.Value))),
@@ -75,7 +75,7 @@ internal static partial class JsonataNumbers
 
     private static string Format(DateTimeOffset time) => time.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 
-    private static double? Parse(string text) => text switch
+    private static double? ParseNumber(string text) => text switch
     {
         _ when !Number().IsMatch(text) => null,
         ['0', 'x' or 'X', .. var digits] => ParseDigits(digits, 16),
@@ -87,15 +87,15 @@ internal static partial class JsonataNumbers
     private static double ParseDigits(string digits, int radix) =>
         digits.Aggregate(0.0, (number, digit) => (number * radix) + Digits.IndexOf(digit, StringComparison.OrdinalIgnoreCase));
 
-    private static JsonataBuiltIn Of(string signature, Func<double, double?, double> apply) => new(
+    private static JsonataBuiltIn CreateNumericFunction(string signature, Func<double, double?, double> apply) => new(
         signature, args => JsonataValues.Simplify(apply(JsonataValues.NumberOf(args[0])!.Value, JsonataValues.NumberOf(args.ElementAtOrDefault(1)))));
 
-    private static JsonataBuiltIn OfAll(Func<IEnumerable<double?>, double?> apply) => new(
+    private static JsonataBuiltIn CreateAggregateFunction(Func<IEnumerable<double?>, double?> apply) => new(
         "a<n>", args => apply(JsonataValues.ListOf(args[0]).Select(JsonataValues.NumberOf)) is { } result
             ? JsonataValues.Simplify(result) : JsonataValues.Nothing);
 
     /// <summary>Rounds half to even. The point is moved in the decimal text, because a multiplication would itself round.</summary>
-    private static double Round(double number, int digits)
+    private static double RoundHalfToEven(double number, int digits)
     {
         var shifted = Shift(number, digits);
         return double.IsFinite(shifted) ? Shift(Math.Round(shifted), -digits) : number;

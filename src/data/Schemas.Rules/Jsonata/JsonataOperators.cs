@@ -22,20 +22,20 @@ internal static class JsonataOperators
             case "in":
                 return !isMissing && JsonataValues.ListOf(right).Any(item => JsonataValues.AreEqual(left, item));
             case "<" or "<=" or ">" or ">=":
-                Require(sign, left, right, static value => value is string || ValueOrder.IsNumber(value), "numbers or strings");
+                RequireOperandTypes(sign, left, right, static value => value is string || ValueOrder.IsNumber(value), "numbers or strings");
                 return isMissing ? JsonataValues.Nothing : CompareOperands(sign, left, right);
             default:
-                Require(sign, left, right, ValueOrder.IsNumber, "numbers");
+                RequireOperandTypes(sign, left, right, ValueOrder.IsNumber, "numbers");
                 if (isMissing)
                 {
                     return JsonataValues.Nothing;
                 }
 
-                return sign == ".." ? Range(left, right) : Calculate(sign, left, right);
+                return sign == ".." ? CreateRange(left, right) : ApplyArithmetic(sign, left, right);
         }
     }
 
-    private static void Require(string sign, object? left, object? right, Func<object?, bool> isValid, string what)
+    private static void RequireOperandTypes(string sign, object? left, object? right, Func<object?, bool> isValid, string what)
     {
         if ((left != JsonataValues.Nothing && !isValid(left)) || (right != JsonataValues.Nothing && !isValid(right)))
         {
@@ -56,7 +56,7 @@ internal static class JsonataOperators
         };
     }
 
-    private static object Calculate(string sign, object? left, object? right)
+    private static object ApplyArithmetic(string sign, object? left, object? right)
     {
         // Use exact integer arithmetic while the result fits in a long.
         if (left is long a && right is long b && sign is "+" or "-" or "*")
@@ -78,7 +78,7 @@ internal static class JsonataOperators
         return JsonataValues.Simplify(sign switch { "+" => x + y, "-" => x - y, "*" => x * y, "/" => x / y, _ => x % y });
     }
 
-    private static JsonataList Range(object? from, object? to)
+    private static JsonataList CreateRange(object? from, object? to)
     {
         if (from is not long first || to is not long last)
         {

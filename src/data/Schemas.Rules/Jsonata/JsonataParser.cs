@@ -58,20 +58,20 @@ internal sealed class JsonataParser
         }
 
         var parser = new JsonataParser(text);
-        var node = parser.Read(0);
+        var node = parser.ReadExpression(0);
         if (parser._token.Kind != JsonataTokenKind.End)
         {
-            throw parser.Unexpected();
+            throw parser.CreateUnexpectedTokenError();
         }
 
         return node;
     }
 
-    private JsonataException Unexpected() => new($"The expression is no JSONata: '{_token.Text}' is not expected at character {_token.At + 1}.");
+    private JsonataException CreateUnexpectedTokenError() => new($"The expression is no JSONata: '{_token.Text}' is not expected at character {_token.At + 1}.");
 
     private bool IsNext(string sign) => _token.Kind == JsonataTokenKind.Sign && _token.Text == sign;
 
-    private bool TryTake(string sign, bool afterValue = false)
+    private bool TryReadSign(string sign, bool afterValue = false)
     {
         var isNext = IsNext(sign);
         if (isNext)
@@ -82,15 +82,15 @@ internal sealed class JsonataParser
         return isNext;
     }
 
-    private void Require(string sign, bool afterValue = false)
+    private void RequireSign(string sign, bool afterValue = false)
     {
-        if (!TryTake(sign, afterValue))
+        if (!TryReadSign(sign, afterValue))
         {
             throw new JsonataException($"The expression is no JSONata: '{sign}' is missing before '{_token.Text}', at character {_token.At + 1}.");
         }
     }
 
-    private JsonataNode Read(int power)
+    private JsonataNode ReadExpression(int power)
     {
         _depth++;
         if (_depth > MaxDepth)
@@ -140,7 +140,7 @@ internal sealed class JsonataParser
             case "**":
                 return new JsonataNode(JsonataKind.Descendants);
             case "-":
-                var operand = Read(70);
+                var operand = ReadExpression(70);
                 if (operand is { Kind: JsonataKind.Literal, Value: long or double })
                 {
                     return operand with { Value = JsonataValues.Negate(operand.Value) };
@@ -154,15 +154,15 @@ internal sealed class JsonataParser
             case "{":
                 return ReadObject();
             case "|":
-                var parts = new List<JsonataNode> { Read(0) };
-                Require("|");
-                parts.Add(Read(0));
-                if (TryTake(","))
+                var parts = new List<JsonataNode> { ReadExpression(0) };
+                RequireSign("|");
+                parts.Add(ReadExpression(0));
+                if (TryReadSign(","))
                 {
-                    parts.Add(Read(0));
+                    parts.Add(ReadExpression(0));
                 }
 
-                Require("|", afterValue: true);
+                RequireSign("|", afterValue: true);
                 return new JsonataNode(JsonataKind.Update, "", parts);
             case "?":
                 return new JsonataNode(JsonataKind.Placeholder);
@@ -178,14 +178,14 @@ internal sealed class JsonataParser
         var items = new List<JsonataNode>();
         while (!IsNext(end))
         {
-            items.Add(Read(0));
-            if (!TryTake(separator))
+            items.Add(ReadExpression(0));
+            if (!TryReadSign(separator))
             {
                 break;
             }
         }
 
-        Require(end, afterValue: true);
+        RequireSign(end, afterValue: true);
         return items;
     }
 
@@ -194,39 +194,39 @@ internal sealed class JsonataParser
         var members = new List<JsonataNode>();
         while (!IsNext("}"))
         {
-            members.Add(Read(0));
-            Require(":");
-            members.Add(Read(0));
-            if (!TryTake(","))
+            members.Add(ReadExpression(0));
+            RequireSign(":");
+            members.Add(ReadExpression(0));
+            if (!TryReadSign(","))
             {
                 break;
             }
         }
 
-        Require("}", afterValue: true);
+        RequireSign("}", afterValue: true);
         return new JsonataNode(JsonataKind.Object, "", members);
     }
 
     private JsonataNode ReadLambda()
     {
-        Require("(");
+        RequireSign("(");
         var parameters = new List<string>();
         while (!IsNext(")"))
         {
             if (_token.Kind != JsonataTokenKind.Variable)
             {
-                throw Unexpected();
+                throw CreateUnexpectedTokenError();
             }
 
             parameters.Add(_token.Text);
             _token = _lexer.Next(afterValue: true);
-            if (!TryTake(","))
+            if (!TryReadSign(","))
             {
                 break;
             }
         }
 
-        Require(")", afterValue: true);
+        RequireSign(")", afterValue: true);
         JsonataSignature? signature = null;
         if (IsNext("<"))
         {
@@ -234,9 +234,9 @@ internal sealed class JsonataParser
             _token = _lexer.Next(afterValue: true);
         }
 
-        Require("{");
-        var body = Read(0);
-        Require("}", afterValue: true);
+        RequireSign("{");
+        var body = ReadExpression(0);
+        RequireSign("}", afterValue: true);
         return new JsonataNode(JsonataKind.Lambda, "", body) { Parameters = parameters, Value = signature };
     }
 
@@ -247,7 +247,7 @@ internal sealed class JsonataParser
         switch (sign)
         {
             case ".":
-                return Join(left, Read(power));
+                return AppendPathStep(left, ReadExpression(power));
             case "[":
                 return ReadFilter(left);
             case "(":
@@ -265,10 +265,10 @@ internal sealed class JsonataParser
             case "^":
                 return ReadSort(left);
             case "?":
-                var then = Read(0);
-                if (TryTake(":"))
+                var then = ReadExpression(0);
+                if (TryReadSign(":"))
                 {
-                    return new JsonataNode(JsonataKind.Condition, "", left, then, Read(0));
+                    return new JsonataNode(JsonataKind.Condition, "", left, then, ReadExpression(0));
                 }
 
                 return new JsonataNode(JsonataKind.Condition, "", left, then);
@@ -278,14 +278,14 @@ internal sealed class JsonataParser
                     throw new JsonataException("The expression is no JSONata: ':=' needs a variable before it.");
                 }
 
-                return new JsonataNode(JsonataKind.Binding, left.Text, Read(power - 1));
+                return new JsonataNode(JsonataKind.Binding, left.Text, ReadExpression(power - 1));
             default:
-                return new JsonataNode(JsonataKind.Binary, sign, left, Read(power));
+                return new JsonataNode(JsonataKind.Binary, sign, left, ReadExpression(power));
         }
     }
 
     /// <summary>Appends a step to a path, so that <c>a.b.c</c> becomes one flat list of steps.</summary>
-    private static JsonataNode Join(JsonataNode left, JsonataNode right)
+    private static JsonataNode AppendPathStep(JsonataNode left, JsonataNode right)
     {
         if (Array.Exists([left, right], step => step is { Kind: JsonataKind.Literal, Value: not (string or JsonataFunction) }))
         {
@@ -305,13 +305,13 @@ internal sealed class JsonataParser
 
     private JsonataNode ReadFilter(JsonataNode left)
     {
-        if (TryTake("]", afterValue: true))
+        if (TryReadSign("]", afterValue: true))
         {
             return left with { KeepsArray = true };
         }
 
-        var filter = Read(0);
-        Require("]", afterValue: true);
+        var filter = ReadExpression(0);
+        RequireSign("]", afterValue: true);
         if (left.Group is not null)
         {
             throw new JsonataException("The expression is no JSONata: a filter may not stand behind a group.");
@@ -328,22 +328,22 @@ internal sealed class JsonataParser
 
     private JsonataNode ReadSort(JsonataNode left)
     {
-        Require("(");
+        RequireSign("(");
         var terms = new List<JsonataNode>();
         var descending = new List<bool>();
         do
         {
-            var isDescending = TryTake(">");
+            var isDescending = TryReadSign(">");
             if (!isDescending)
             {
-                TryTake("<");
+                TryReadSign("<");
             }
 
             descending.Add(isDescending);
-            terms.Add(Read(0));
+            terms.Add(ReadExpression(0));
         }
-        while (TryTake(","));
-        Require(")", afterValue: true);
+        while (TryReadSign(","));
+        RequireSign(")", afterValue: true);
         var sort = new JsonataNode(JsonataKind.Sort, "", terms) { Descending = descending };
         return new JsonataNode(JsonataKind.Path, "", left is { Kind: JsonataKind.Path, Group: null } ? [.. left.Parts, sort] : [left, sort])
         {

@@ -15,7 +15,7 @@ internal static class JsonataPatterns
         try
         {
             var regex = new RegularExpression(flags.Length > 0 ? $"(?{flags}){pattern}" : pattern, RegexDialect.JavaScript);
-            return new JsonataFunction(1, arguments => arguments is [string text, ..] ? Next(MatchesOf(text, regex).GetEnumerator()) : Nothing)
+            return new JsonataFunction(1, arguments => arguments is [string text, ..] ? DescribeNextMatch(FindMatches(text, regex).GetEnumerator()) : Nothing)
             {
                 Pattern = regex,
             };
@@ -32,9 +32,9 @@ internal static class JsonataPatterns
     {
         var matches = matcher switch
         {
-            JsonataFunction { Pattern: { } regex } => MatchesOf(text, regex),
-            JsonataFunction function => MatchesOf(text, function),
-            string { Length: > 0 } part => MatchesOf(text, part),
+            JsonataFunction { Pattern: { } regex } => FindMatches(text, regex),
+            JsonataFunction function => FindMatches(text, function),
+            string { Length: > 0 } part => FindMatches(text, part),
             _ => throw new JsonataException("The string to look for is empty or missing."),
         };
         return matches.Take(LimitOf(max));
@@ -69,7 +69,7 @@ internal static class JsonataPatterns
             var part = with switch
             {
                 string literal when matcher is string => literal,
-                string template => Expand(template, match),
+                string template => ExpandTemplate(template, match),
                 JsonataFunction function => function.Call(match.Describe(withIndex: true, withRange: true)) as string,
                 _ => null,
             };
@@ -86,7 +86,7 @@ internal static class JsonataPatterns
         return result.Append(text.AsSpan(start)).ToString();
     }
 
-    private static object Next(IEnumerator<JsonataMatch> matches)
+    private static object DescribeNextMatch(IEnumerator<JsonataMatch> matches)
     {
         if (!matches.MoveNext())
         {
@@ -94,11 +94,11 @@ internal static class JsonataPatterns
         }
 
         var match = matches.Current.Describe(withIndex: false, withRange: true);
-        match["next"] = new JsonataFunction(0, _ => Next(matches));
+        match["next"] = new JsonataFunction(0, _ => DescribeNextMatch(matches));
         return match;
     }
 
-    private static IEnumerable<JsonataMatch> MatchesOf(string text, RegularExpression regex)
+    private static IEnumerable<JsonataMatch> FindMatches(string text, RegularExpression regex)
     {
         RuleBudget.CheckTime();
         foreach (var match in regex.Matches(text))
@@ -120,7 +120,7 @@ internal static class JsonataPatterns
         }
     }
 
-    private static IEnumerable<JsonataMatch> MatchesOf(string text, string part)
+    private static IEnumerable<JsonataMatch> FindMatches(string text, string part)
     {
         for (var at = text.IndexOf(part, StringComparison.Ordinal); at >= 0; at = text.IndexOf(part, at + part.Length, StringComparison.Ordinal))
         {
@@ -129,7 +129,7 @@ internal static class JsonataPatterns
         }
     }
 
-    private static IEnumerable<JsonataMatch> MatchesOf(string text, JsonataFunction matcher)
+    private static IEnumerable<JsonataMatch> FindMatches(string text, JsonataFunction matcher)
     {
         var found = matcher.Apply([text]);
         while (found != Nothing)
@@ -152,7 +152,7 @@ internal static class JsonataPatterns
     }
 
     /// <summary>Expands a replacement template: <c>$1</c> is a group, <c>$0</c> the whole match, and <c>$$</c> a dollar sign.</summary>
-    private static string Expand(string with, JsonataMatch match)
+    private static string ExpandTemplate(string with, JsonataMatch match)
     {
         var result = new StringBuilder();
         for (var i = 0; i < with.Length; i++)

@@ -19,7 +19,7 @@ internal sealed class JsonataSignature
             var start = at + 1;
             if (sign is '(' or '<')
             {
-                at = EndOf(text, at);
+                at = FindClosingBracket(text, at);
             }
 
             switch (sign)
@@ -28,13 +28,13 @@ internal sealed class JsonataSignature
                     _parameters[^1] = _parameters[^1] with { Options = _parameters[^1].Options + sign };
                     break;
                 case '<' when _parameters is [.., { Types: "a" or "f" } last]:
-                    _parameters[^1] = last with { Items = last.Types == "a" && at > start ? TypesOf(text[start..at]) : null };
+                    _parameters[^1] = last with { Items = last.Types == "a" && at > start ? ExpandTypeSymbol(text[start..at]) : null };
                     break;
                 case '(' when !text[start..at].Contains('<', StringComparison.Ordinal):
                     _parameters.Add(new Parameter(text[start..at]));
                     break;
                 default:
-                    _parameters.Add(new Parameter(TypesOf(sign.ToString())));
+                    _parameters.Add(new Parameter(ExpandTypeSymbol(sign.ToString())));
                     break;
             }
         }
@@ -44,7 +44,7 @@ internal sealed class JsonataSignature
 
     /// <summary>Finds the bracket that closes the one at <paramref name="start"/>.</summary>
     /// <exception cref="JsonataException">There is none.</exception>
-    public static int EndOf(string text, int start)
+    public static int FindClosingBracket(string text, int start)
     {
         var depth = 0;
         for (var at = start; at < text.Length; at++)
@@ -64,10 +64,10 @@ internal sealed class JsonataSignature
     /// is wrapped in an array.
     /// </summary>
     /// <returns>Null if the arguments do not fit.</returns>
-    public List<object?>? Fit(IReadOnlyList<object?> given, object? context)
+    public List<object?>? BindArguments(IReadOnlyList<object?> given, object? context)
     {
         var counts = new int[Count];
-        if (!Distribute(given, counts, 0, 0))
+        if (!TryDistributeArguments(given, counts, 0, 0))
         {
             return null;
         }
@@ -97,14 +97,14 @@ internal sealed class JsonataSignature
                     return null;
                 }
 
-                arguments.Add(parameter.Types == "a" && TypeOf(value) is not ('a' or 'm') ? new JsonataList(isFound: false) { value } : value);
+                arguments.Add(parameter.Types == "a" && GetTypeSymbol(value) is not ('a' or 'm') ? new JsonataList(isFound: false) { value } : value);
             }
         }
 
         return arguments;
     }
 
-    private static string TypesOf(string type) => type[0] switch
+    private static string ExpandTypeSymbol(string type) => type[0] switch
     {
         'x' => "asnblof",
         'j' => "asnblo",
@@ -114,7 +114,7 @@ internal sealed class JsonataSignature
         _ => throw new JsonataException($"The expression is no JSONata: '{type[0]}' is not expected in a signature."),
     };
 
-    private static char TypeOf(object? value) => value switch
+    private static char GetTypeSymbol(object? value) => value switch
     {
         null => 'l',
         string => 's',
@@ -126,7 +126,7 @@ internal sealed class JsonataSignature
     };
 
     /// <summary>Finds how many arguments each parameter gets. Earlier parameters take as many as possible, with backtracking.</summary>
-    private bool Distribute(IReadOnlyList<object?> given, int[] counts, int index, int next)
+    private bool TryDistributeArguments(IReadOnlyList<object?> given, int[] counts, int index, int next)
     {
         RuntimeHelpers.EnsureSufficientExecutionStack();
         if (index == Count)
@@ -144,7 +144,7 @@ internal sealed class JsonataSignature
         for (; count > 0 || (count == 0 && (parameter.Has('?') || parameter.Has('-'))); count--)
         {
             counts[index] = count;
-            if (Distribute(given, counts, index + 1, next + count))
+            if (TryDistributeArguments(given, counts, index + 1, next + count))
             {
                 return true;
             }
@@ -164,7 +164,7 @@ internal sealed class JsonataSignature
 
         /// <summary>A missing value is accepted for any type except a function, and any single value is accepted for an array.</summary>
         public bool Takes(object? value) =>
-            Types == "a" || (value == Nothing ? Types != "f" : Types.Contains(TypeOf(value), StringComparison.Ordinal));
+            Types == "a" || (value == Nothing ? Types != "f" : Types.Contains(GetTypeSymbol(value), StringComparison.Ordinal));
 
         public bool TakesItemsOf(object? value)
         {
@@ -174,7 +174,7 @@ internal sealed class JsonataSignature
             }
 
             RuleBudget.SpendOnOne(value);
-            return JsonataValues.ListOf(value).All(item => Items.Contains(TypeOf(item), StringComparison.Ordinal));
+            return JsonataValues.ListOf(value).All(item => Items.Contains(GetTypeSymbol(item), StringComparison.Ordinal));
         }
     }
 }

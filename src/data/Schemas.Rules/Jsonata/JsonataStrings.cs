@@ -21,34 +21,34 @@ internal static partial class JsonataStrings
     public static Dictionary<string, JsonataBuiltIn> Functions { get; } = new()
     {
         ["string"] = new("x-b?", static a => JsonataText.Of(a[0], a[1] is true)),
-        ["length"] = Text(static text => CelStrings.LengthOf(text)),
-        ["uppercase"] = Text(static text => text.ToUpperInvariant()),
-        ["lowercase"] = Text(static text => text.ToLowerInvariant()),
-        ["trim"] = Text(static text => string.Join(' ', text.Split([' ', '\t', '\n', '\r'], StringSplitOptions.RemoveEmptyEntries))),
-        ["base64encode"] = Text(static text => Convert.ToBase64String(Encoding.UTF8.GetBytes(text))),
-        ["base64decode"] = Text(static text => Encoding.UTF8.GetString(Convert.FromBase64String(text))),
-        ["encodeUrl"] = Text(static text => EncodeUrl(text, Unreserved + Reserved)),
-        ["encodeUrlComponent"] = Text(static text => EncodeUrl(text, Unreserved)),
-        ["decodeUrl"] = Text(static text => DecodeUrl(text, Reserved)),
-        ["decodeUrlComponent"] = Text(static text => DecodeUrl(text, "")),
-        ["substring"] = Text("nn?", static (text, a) => Part(text, JsonataValues.NumberOf(a[1]) ?? 0, JsonataValues.NumberOf(a[2]))),
-        ["substringBefore"] = Text("s", static (text, a) => SubstringBefore(text, a[1])),
-        ["substringAfter"] = Text("s", static (text, a) => SubstringAfter(text, a[1])),
-        ["pad"] = Text("ns?", static (text, a) => PadWithinLimit(text, JsonataValues.NumberOf(a[1]) ?? 0, a[2] as string)),
-        ["contains"] = Text("(sf)", static (text, a) => ContainsMatch(text, a[1])),
-        ["split"] = Text("(sf)n?", static (text, a) => JsonataList.Array(
+        ["length"] = DefineFunction(static text => CelStrings.LengthOf(text)),
+        ["uppercase"] = DefineFunction(static text => text.ToUpperInvariant()),
+        ["lowercase"] = DefineFunction(static text => text.ToLowerInvariant()),
+        ["trim"] = DefineFunction(static text => string.Join(' ', text.Split([' ', '\t', '\n', '\r'], StringSplitOptions.RemoveEmptyEntries))),
+        ["base64encode"] = DefineFunction(static text => Convert.ToBase64String(Encoding.UTF8.GetBytes(text))),
+        ["base64decode"] = DefineFunction(static text => Encoding.UTF8.GetString(Convert.FromBase64String(text))),
+        ["encodeUrl"] = DefineFunction(static text => EncodeUrl(text, Unreserved + Reserved)),
+        ["encodeUrlComponent"] = DefineFunction(static text => EncodeUrl(text, Unreserved)),
+        ["decodeUrl"] = DefineFunction(static text => DecodeUrl(text, Reserved)),
+        ["decodeUrlComponent"] = DefineFunction(static text => DecodeUrl(text, "")),
+        ["substring"] = DefineFunction("nn?", static (text, a) => GetSubstring(text, JsonataValues.NumberOf(a[1]) ?? 0, JsonataValues.NumberOf(a[2]))),
+        ["substringBefore"] = DefineFunction("s", static (text, a) => SubstringBefore(text, a[1])),
+        ["substringAfter"] = DefineFunction("s", static (text, a) => SubstringAfter(text, a[1])),
+        ["pad"] = DefineFunction("ns?", static (text, a) => PadWithinLimit(text, JsonataValues.NumberOf(a[1]) ?? 0, a[2] as string)),
+        ["contains"] = DefineFunction("(sf)", static (text, a) => ContainsMatch(text, a[1])),
+        ["split"] = DefineFunction("(sf)n?", static (text, a) => JsonataList.Array(
             (a[1] is "" ? text.EnumerateRunes().Select(rune => rune.ToString())
                 : JsonataPatterns.Split(text, a[1])).Take(JsonataPatterns.LimitOf(a[2])))),
         ["join"] = new("a<s>s?", static a => CelStrings.Join(a[1] as string ?? "", JsonataValues.ListOf(a[0]))),
-        ["match"] = Text("fn?", static (text, a) =>
+        ["match"] = DefineFunction("fn?", static (text, a) =>
             JsonataList.Found(JsonataPatterns.Find(text, a[1], a[2]).Select(match => match.Describe(withIndex: true, withRange: false)))),
-        ["replace"] = Text("(sf)(sf)n?", static (text, a) => JsonataPatterns.Replace(text, a[1], a[2], a[3])),
+        ["replace"] = DefineFunction("(sf)(sf)n?", static (text, a) => JsonataPatterns.Replace(text, a[1], a[2], a[3])),
     };
 
-    private static JsonataBuiltIn Text(Func<string, object> apply) => new("s-", a => apply((string)a[0]!));
+    private static JsonataBuiltIn DefineFunction(Func<string, object> apply) => new("s-", a => apply((string)a[0]!));
 
     /// <param name="others">The signature of the parameters after the string.</param>
-    private static JsonataBuiltIn Text(string others, Func<string, IReadOnlyList<object?>, object?> apply) =>
+    private static JsonataBuiltIn DefineFunction(string others, Func<string, IReadOnlyList<object?>, object?> apply) =>
         new($"s-{others}", a => apply((string)a[0]!, a));
 
     private static int IndexOf(string text, object? part) => part is string known ? text.IndexOf(known, StringComparison.Ordinal) : -1;
@@ -99,7 +99,7 @@ internal static partial class JsonataStrings
     });
 
     /// <param name="from">The start position. A negative one counts from the end.</param>
-    private static string Part(string text, double from, double? length)
+    private static string GetSubstring(string text, double from, double? length)
     {
         var characters = text.EnumerateRunes().ToList();
         var start = (int)Math.Clamp(from < 0 ? characters.Count + from : from, 0, characters.Count);

@@ -8,7 +8,7 @@ internal static class JsonataText
 {
     public static string Of(object? value, bool pretty = false) =>
         value as string
-            ?? (value == JsonataValues.Nothing || value is JsonataFunction ? "" : Write(new StringBuilder(), value, pretty, 0).ToString());
+            ?? (value == JsonataValues.Nothing || value is JsonataFunction ? "" : WriteValue(new StringBuilder(), value, pretty, 0).ToString());
 
     /// <summary>Formats a number with the fewest digits that round-trip, and with an exponent only below 1e-6 and from 1e21 on.</summary>
     public static string OfNumber(double number)
@@ -43,7 +43,7 @@ internal static class JsonataText
         return parts.Length > 1 ? (parts[0], int.Parse(parts[1], CultureInfo.InvariantCulture)) : (parts[0], 0);
     }
 
-    private static StringBuilder Write(StringBuilder json, object? value, bool pretty, int depth)
+    private static StringBuilder WriteValue(StringBuilder json, object? value, bool pretty, int depth)
     {
         RuleBudget.SpendOnOne(value);
         return value switch
@@ -51,11 +51,11 @@ internal static class JsonataText
             null => json.Append("null"),
             true => json.Append("true"),
             false => json.Append("false"),
-            string text => Quote(json, text),
+            string text => WriteQuoted(json, text),
             double number => json.Append(OfNumber(RoundFraction(number))),
             long or ulong => json.Append(CultureInfo.InvariantCulture, $"{value}"),
-            ValueMap map => WriteAll(json, "{}", map.Select(member => ((string?)Of(member.Key), member.Value)), pretty, depth),
-            IReadOnlyList<object?> list => WriteAll(json, "[]", list.Select(item => ((string?)null, item)), pretty, depth),
+            ValueMap map => WriteMembers(json, "{}", map.Select(member => ((string?)Of(member.Key), member.Value)), pretty, depth),
+            IReadOnlyList<object?> list => WriteMembers(json, "[]", list.Select(item => ((string?)null, item)), pretty, depth),
             JsonataFunction => json.Append("\"\""),
             _ => json.Append("null"),
         };
@@ -72,7 +72,7 @@ internal static class JsonataText
         return double.Parse(number.ToString("G15", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture);
     }
 
-    private static StringBuilder WriteAll(
+    private static StringBuilder WriteMembers(
         StringBuilder json, string brackets, IEnumerable<(string? Name, object? Value)> members, bool pretty, int depth)
     {
         if (depth >= SchemaText.MaxDepth)
@@ -92,10 +92,10 @@ internal static class JsonataText
 
             if (name is not null)
             {
-                Quote(json, name).Append(pretty ? ": " : ":");
+                WriteQuoted(json, name).Append(pretty ? ": " : ":");
             }
 
-            Write(json, value, pretty, depth + 1);
+            WriteValue(json, value, pretty, depth + 1);
         }
 
         if (pretty && json.Length > start)
@@ -106,7 +106,7 @@ internal static class JsonataText
         return json.Append(brackets[1]);
     }
 
-    private static StringBuilder Quote(StringBuilder json, string text)
+    private static StringBuilder WriteQuoted(StringBuilder json, string text)
     {
         json.Append('"');
         for (var i = 0; i < text.Length; i++)

@@ -12,9 +12,9 @@ internal sealed class JsonataList(bool isFound = true) : List<object?>
     /// <summary>Whether a sequence stays a list even if it has only one item.</summary>
     public bool KeepsArray { get; set; }
 
-    public static JsonataList Array(IEnumerable<object?> items) => new JsonataList(isFound: false).Fill(items);
+    public static JsonataList Array(IEnumerable<object?> items) => new JsonataList(isFound: false).AddItemsWithinBudget(items);
 
-    public static JsonataList Found(IEnumerable<object?> items) => new JsonataList().Fill(items);
+    public static JsonataList Found(IEnumerable<object?> items) => new JsonataList().AddItemsWithinBudget(items);
 
     /// <summary>Appends a value. A list is flattened by one level, and a missing value is skipped.</summary>
     public void AddAll(object? value)
@@ -30,7 +30,7 @@ internal sealed class JsonataList(bool isFound = true) : List<object?>
         }
     }
 
-    private JsonataList Fill(IEnumerable<object?> items)
+    private JsonataList AddItemsWithinBudget(IEnumerable<object?> items)
     {
         foreach (var item in items)
         {

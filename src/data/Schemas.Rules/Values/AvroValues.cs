@@ -38,7 +38,7 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
     {
         switch (type.Kind, value)
         {
-            case (AvroKind.Union, _) when BranchOf(type, value) is >= 0 and var branch:
+            case (AvroKind.Union, _) when InferBranch(type, value) is >= 0 and var branch:
                 CheckFields(type.Parts[branch], value, check, path);
                 break;
             case (AvroKind.Array, IReadOnlyList<object?> list):
@@ -97,7 +97,7 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
                 {
                     for (; left > 0; left--)
                     {
-                        var item = ReadPart(type.Parts[0], ref from, depth + 1, out var branch);
+                        var item = ReadWithBranch(type.Parts[0], ref from, depth + 1, out var branch);
                         list.Add(item, type.Parts[0], branch);
                     }
                 }
@@ -121,7 +121,7 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
 
     private static void ReadMember(ValueMap map, string name, AvroType type, ref AvroDecoder from, int depth)
     {
-        map[name] = ReadPart(type, ref from, depth, out var branch);
+        map[name] = ReadWithBranch(type, ref from, depth, out var branch);
         if (branch >= 0)
         {
             map.KeepBranch(name, type, branch);
@@ -129,7 +129,7 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
     }
 
     /// <param name="branch">The branch of a union, if it cannot be inferred from the value; otherwise -1.</param>
-    private static object? ReadPart(AvroType type, ref AvroDecoder from, int depth, out int branch)
+    private static object? ReadWithBranch(AvroType type, ref AvroDecoder from, int depth, out int branch)
     {
         branch = -1;
         if (type.Kind != AvroKind.Union)
@@ -139,12 +139,12 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
 
         var written = from.ReadBranch(type.Parts.Count);
         var value = Read(type.Parts[written], ref from, depth + 1);
-        branch = BranchOf(type, value) == written ? -1 : written;
+        branch = InferBranch(type, value) == written ? -1 : written;
         return value;
     }
 
     /// <param name="branch">The branch of a union; -1 to infer it from the value.</param>
-    private static void WritePart(AvroType type, object? value, int branch, ref AvroEncoder to, int depth)
+    private static void WriteWithBranch(AvroType type, object? value, int branch, ref AvroEncoder to, int depth)
     {
         if (branch < 0)
         {
@@ -172,7 +172,7 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
             case (AvroKind.Boolean, bool flag):
                 to.WriteBoolean(flag);
                 break;
-            case (AvroKind.Int or AvroKind.Long, long or ulong) when TryGetWhole(type.Kind, value, out var number):
+            case (AvroKind.Int or AvroKind.Long, long or ulong) when TryGetInteger(type.Kind, value, out var number):
                 to.WriteLong(number);
                 break;
             case (AvroKind.Float, long or ulong or double):
@@ -198,7 +198,7 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
             case (AvroKind.Enum, string symbol) when type.FindSymbol(symbol) is >= 0 and var index:
                 to.WriteLong(index);
                 break;
-            case (AvroKind.Union, _) when BranchOf(type, value) is >= 0 and var branch:
+            case (AvroKind.Union, _) when InferBranch(type, value) is >= 0 and var branch:
                 to.WriteBranch(branch);
                 Write(type.Parts[branch], value, ref to, depth + 1);
                 break;
@@ -210,7 +210,7 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
                 var items = list as UnionList;
                 for (var i = 0; i < list.Count; i++)
                 {
-                    WritePart(type.Parts[0], list[i], items?.FindBranch(i, type.Parts[0]) ?? -1, ref to, depth + 1);
+                    WriteWithBranch(type.Parts[0], list[i], items?.FindBranch(i, type.Parts[0]) ?? -1, ref to, depth + 1);
                 }
 
                 to.EndItems();
@@ -220,7 +220,7 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
                 foreach (var (key, item) in map)
                 {
                     to.WriteString(key as string ?? throw new FormatException($"The key {key} of a map is no string."));
-                    WritePart(type.Parts[0], item, map.FindBranch(key, type.Parts[0], item), ref to, depth + 1);
+                    WriteWithBranch(type.Parts[0], item, map.FindBranch(key, type.Parts[0], item), ref to, depth + 1);
                 }
 
                 to.EndItems();
@@ -250,12 +250,12 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
             }
             else
             {
-                WritePart(field.Type, value, record.FindBranch(field.Name, field.Type, value), ref to, depth + 1);
+                WriteWithBranch(field.Type, value, record.FindBranch(field.Name, field.Type, value), ref to, depth + 1);
             }
         }
     }
 
-    private static bool TryGetWhole(AvroKind kind, object? value, out long number)
+    private static bool TryGetInteger(AvroKind kind, object? value, out long number)
     {
         switch (value)
         {
@@ -274,7 +274,7 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
     }
 
     /// <summary>Infers the union branch of a value: for a record from its name, for other values from their type. -1 if no branch fits.</summary>
-    private static int BranchOf(AvroType union, object? value)
+    private static int InferBranch(AvroType union, object? value)
     {
         var best = -1;
         for (var i = 0; i < union.Parts.Count; i++)
@@ -284,7 +284,7 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
             {
                 case (AvroKind.Null, null) or (AvroKind.Boolean, bool) or (AvroKind.Double, double)
                     or (AvroKind.String, string) or (AvroKind.Bytes, byte[]):
-                case (AvroKind.Int or AvroKind.Long, long or ulong) when TryGetWhole(part.Kind, value, out _):
+                case (AvroKind.Int or AvroKind.Long, long or ulong) when TryGetInteger(part.Kind, value, out _):
                 case (AvroKind.Record, ValueMap { Name: { } name }) when name == part.BranchName:
                 case (AvroKind.Array, IReadOnlyList<object?>):
                 case (AvroKind.Map, ValueMap { Name: null }):
@@ -314,14 +314,14 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
         switch (type.Kind, value)
         {
             case (AvroKind.Union, _):
-                var branch = BranchOf(type, value);
+                var branch = InferBranch(type, value);
                 return branch < 0 ? value : ChangeFields(type.Parts[branch], value, change, place);
             case (AvroKind.Array, IReadOnlyList<object?> list):
                 var items = list as UnionList;
                 var changed = new UnionList();
                 for (var i = 0; i < list.Count; i++)
                 {
-                    var item = ChangePart(type.Parts[0], list[i], items?.FindBranch(i, type.Parts[0]) ?? -1, change, place, out var itemBranch);
+                    var item = ChangeWithBranch(type.Parts[0], list[i], items?.FindBranch(i, type.Parts[0]) ?? -1, change, place, out var itemBranch);
                     changed.Add(item, type.Parts[0], itemBranch);
                 }
 
@@ -341,7 +341,7 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
 
                 foreach (var field in type.Fields.Where(field => record.ContainsKey(field.Name)))
                 {
-                    var within = new FieldContext(record, $"{type.Name!.Full}.{field.Name}", field.Name, "", TagsOf(field));
+                    var within = new FieldContext(record, $"{type.Name!.Full}.{field.Name}", field.Name, "", ReadTags(field));
                     ChangeMember(record, field.Name, field.Type, change, within);
                 }
 
@@ -354,7 +354,7 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
     private static void ChangeMember(ValueMap map, object name, AvroType type, FieldChange change, FieldContext? place)
     {
         var before = map[name];
-        map[name] = ChangePart(type, before, map.FindBranch(name, type, before), change, place, out var branch);
+        map[name] = ChangeWithBranch(type, before, map.FindBranch(name, type, before), change, place, out var branch);
         if (branch >= 0)
         {
             map.KeepBranch(name, type, branch);
@@ -363,13 +363,13 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
 
     /// <param name="known">The union branch of the value, if it cannot be inferred; otherwise -1.</param>
     /// <param name="branch">The same for the new value.</param>
-    private static object? ChangePart(AvroType type, object? value, int known, FieldChange change, FieldContext? place, out int branch)
+    private static object? ChangeWithBranch(AvroType type, object? value, int known, FieldChange change, FieldContext? place, out int branch)
     {
         var changed = ChangeFields(known < 0 ? type : type.Parts[known], value, change, place);
         branch = changed?.GetType() == value?.GetType() ? known : -1;
         return changed;
     }
 
-    private static IReadOnlyList<string> TagsOf(AvroField field) =>
+    private static IReadOnlyList<string> ReadTags(AvroField field) =>
         field.Properties.TryGetValue("confluent:tags", out var tags) ? [.. tags.Items.Select(tag => tag.Text)] : [];
 }

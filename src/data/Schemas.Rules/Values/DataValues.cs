@@ -34,7 +34,7 @@ internal abstract class DataValues(IJsonCodec? codec)
     public static DataValues Of(ParsedSchema schema, IReadOnlyList<int>? messageIndexes, ParsedSchema? writer = null) => schema switch
     {
         AvroSchema avro => new AvroValues(avro),
-        ProtobufSchema protobuf => ProtobufValues.Of(protobuf, ((ProtobufSchema)(writer ?? schema)).ShapeOf(messageIndexes)),
+        ProtobufSchema protobuf => ProtobufValues.Of(protobuf, ((ProtobufSchema)(writer ?? schema)).GetMessageShape(messageIndexes)),
         JsonSchema json => new JsonSchemaValues(json),
         _ => throw new ArgumentException($"There are no rules for {schema.Format}.", nameof(schema)),
     };

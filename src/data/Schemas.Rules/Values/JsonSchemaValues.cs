@@ -46,10 +46,10 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
         IEnumerable<(JsonSchemaNode Node, object? Value, string Path)> parts = (node.Kind, value) switch
         {
             (JsonSchemaKind.AllOf, _) => node.Parts.Select(part => (part, (object?)value, path)),
-            (JsonSchemaKind.AnyOf or JsonSchemaKind.OneOf, _) when PartsOf(node, value, depth) is [var part, ..] => [(part, value, path)],
-            (JsonSchemaKind.Array, IReadOnlyList<object?> list) => list.Select((item, i) => (node.At(node.Json["items"]), item, $"{path}[{i}]")),
+            (JsonSchemaKind.AnyOf or JsonSchemaKind.OneOf, _) when FindMatchingAlternatives(node, value, depth) is [var part, ..] => [(part, value, path)],
+            (JsonSchemaKind.Array, IReadOnlyList<object?> list) => list.Select((item, i) => (node.GetNode(node.Json["items"]), item, $"{path}[{i}]")),
             (JsonSchemaKind.Object, ValueMap map) => map.Select(member => (
-                node.At(node.Json["properties"]?[(string)member.Key] ?? node.Json["additionalProperties"]), member.Value, $"{path}.{member.Key}")),
+                node.GetNode(node.Json["properties"]?[(string)member.Key] ?? node.Json["additionalProperties"]), member.Value, $"{path}.{member.Key}")),
             _ => [],
         };
         foreach (var part in parts)
@@ -69,21 +69,21 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
 
         RuntimeHelpers.EnsureSufficientExecutionStack();
         RuleBudget.Spend();
-        ShowUnreached(node, value, change, place, path, depth);
+        VisitUnchangeableValues(node, value, change, place, path, depth);
         switch (node.Kind, value)
         {
             case (JsonSchemaKind.AllOf, _):
                 return node.Parts.Aggregate(value, (current, part) => ChangeFields(part, current, change, place, path, depth + 1));
             case (JsonSchemaKind.AnyOf or JsonSchemaKind.OneOf, _):
-                var fitting = PartsOf(node, value, depth);
+                var fitting = FindMatchingAlternatives(node, value, depth);
                 foreach (var part in fitting.Count == 0 ? node.Parts : fitting.Skip(1))
                 {
-                    ChangeFields(part, value, OnlyShown(change), place, path, depth + 1);
+                    ChangeFields(part, value, MakeReadOnly(change), place, path, depth + 1);
                 }
 
                 return fitting.Count == 0 ? value : ChangeFields(fitting[0], value, change, place, path, depth + 1);
             case (JsonSchemaKind.Array, IReadOnlyList<object?> list):
-                var items = node.At(node.Json["items"]);
+                var items = node.GetNode(node.Json["items"]);
                 return list.Select((item, i) => ChangeFields(items, item, change, place, $"{path}[{i}]", 0)).ToList();
             case (JsonSchemaKind.Object, ValueMap map):
                 if (place is not null)
@@ -97,18 +97,18 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
                     {
                         var fullName = $"{path}.{name}";
                         map[name] = ChangeFields(
-                            node.At(property), member, change, new FieldContext(map, fullName, name, "", TagsOf(property)), fullName, 0);
+                            node.GetNode(property), member, change, new FieldContext(map, fullName, name, "", ReadTags(property)), fullName, 0);
                     }
                 }
 
                 return map;
             default:
-                return place is null ? value : change(place with { TypeName = TypeNameOf(node) ?? FieldContext.Other }, value);
+                return place is null ? value : change(place with { TypeName = GetTypeName(node) ?? FieldContext.Other }, value);
         }
     }
 
     /// <summary>Shows the change the values that it cannot change: those that other keywords than properties and items describe or tag.</summary>
-    private static void ShowUnreached(JsonSchemaNode node, object? value, FieldChange change, FieldContext? place, string path, int depth)
+    private static void VisitUnchangeableValues(JsonSchemaNode node, object? value, FieldChange change, FieldContext? place, string path, int depth)
     {
         var json = node.Json;
         VisitTags(json, value, place);
@@ -123,7 +123,7 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
                     _ => "oneOf",
                 };
                 var parts = json[keyword]?.Items ?? [];
-                foreach (var part in parts.Where(part => part["$ref"] is not null && Fits(node.At(part), value, depth + 1)))
+                foreach (var part in parts.Where(part => part["$ref"] is not null && MatchesType(node.GetNode(part), value, depth + 1)))
                 {
                     VisitTags(part, value, place);
                 }
@@ -159,7 +159,7 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
                     {
                         if (spelled.Equals(within.Name, StringComparison.OrdinalIgnoreCase))
                         {
-                            VisitSubschema(property, member, within with { FullName = $"{path}.{spelled}", Tags = TagsOf(property) }, $"{path}.{spelled}");
+                            VisitSubschema(property, member, within with { FullName = $"{path}.{spelled}", Tags = ReadTags(property) }, $"{path}.{spelled}");
                         }
                     }
 
@@ -177,14 +177,14 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
             if (part is not null)
             {
                 VisitTags(part, partValue, at);
-                ChangeFields(node.At(part), partValue, OnlyShown(change), at, fullName, ReferenceEquals(partValue, value) ? depth + 1 : 0);
+                ChangeFields(node.GetNode(part), partValue, MakeReadOnly(change), at, fullName, ReferenceEquals(partValue, value) ? depth + 1 : 0);
             }
         }
 
         // Takes the schema as it is written, because the node of a reference lacks the tags beside "$ref". Tags of the whole record mean no field.
         void VisitTags(JsonData? part, object? partValue, FieldContext? at)
         {
-            if (part is not null && (at is not null || partValue is not ValueMap) && TagsOf(part) is { Count: > 0 } tags
+            if (part is not null && (at is not null || partValue is not ValueMap) && ReadTags(part) is { Count: > 0 } tags
                 && tags.Except(at?.Tags ?? []).ToList() is { Count: > 0 } inner)
             {
                 change((at ?? new FieldContext(new ValueMap(), path, "", "", [])) with { TypeName = FieldContext.Other, Tags = inner }, partValue);
@@ -192,16 +192,16 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
         }
     }
 
-    private static FieldChange OnlyShown(FieldChange change) => (place, value) =>
+    private static FieldChange MakeReadOnly(FieldChange change) => (place, value) =>
     {
         change(place.TypeName == FieldContext.Record ? place : place with { TypeName = FieldContext.Other }, value);
         return value;
     };
 
     /// <summary>The alternatives that a value fits. If it is valid for none, those of its type.</summary>
-    private static List<JsonSchemaNode> PartsOf(JsonSchemaNode node, object? value, int depth)
+    private static List<JsonSchemaNode> FindMatchingAlternatives(JsonSchemaNode node, object? value, int depth)
     {
-        var fitting = node.Parts.Where(part => Fits(part, value, depth + 1)).ToList();
+        var fitting = node.Parts.Where(part => MatchesType(part, value, depth + 1)).ToList();
         if (fitting.Count < 2)
         {
             return fitting;
@@ -219,7 +219,7 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
         return valid.Count > 0 ? valid : fitting;
     }
 
-    private static string? TypeNameOf(JsonSchemaNode node) => node.Kind switch
+    private static string? GetTypeName(JsonSchemaNode node) => node.Kind switch
     {
         JsonSchemaKind.String => "STRING",
         JsonSchemaKind.Number => node.IsInteger ? "INT" : "DOUBLE",
@@ -230,7 +230,7 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
     };
 
     /// <summary>A shallow check of a value against a schema: only its type and, for an object, its required members.</summary>
-    private static bool Fits(JsonSchemaNode node, object? value, int depth) => depth <= SchemaText.MaxDepth && node.Kind switch
+    private static bool MatchesType(JsonSchemaNode node, object? value, int depth) => depth <= SchemaText.MaxDepth && node.Kind switch
     {
         JsonSchemaKind.Nothing => false,
         JsonSchemaKind.String => value is string,
@@ -239,11 +239,11 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
         JsonSchemaKind.Null => value is null,
         JsonSchemaKind.Array => value is IReadOnlyList<object?>,
         JsonSchemaKind.Object => value is ValueMap map && (node.Json["required"]?.Items ?? []).All(name => map.ContainsKey(name.Text)),
-        JsonSchemaKind.AllOf => node.Parts.All(part => Fits(part, value, depth + 1)),
-        JsonSchemaKind.AnyOf or JsonSchemaKind.OneOf => node.Parts.Any(part => Fits(part, value, depth + 1)),
+        JsonSchemaKind.AllOf => node.Parts.All(part => MatchesType(part, value, depth + 1)),
+        JsonSchemaKind.AnyOf or JsonSchemaKind.OneOf => node.Parts.Any(part => MatchesType(part, value, depth + 1)),
         _ => true,
     };
 
-    private static IReadOnlyList<string> TagsOf(JsonData schema) =>
+    private static IReadOnlyList<string> ReadTags(JsonData schema) =>
         schema["confluent:tags"] is { } tags ? [.. tags.Items.Select(tag => tag.Text)] : [];
 }

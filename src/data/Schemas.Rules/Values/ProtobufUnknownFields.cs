@@ -47,7 +47,7 @@ internal static class ProtobufUnknownFields
         }
 
         using var unknown = new ProtoEncoder();
-        var messages = Split(shape, before, unknown, depth);
+        var messages = SplitOffUnknownFields(shape, before, unknown, depth);
         var counts = new Dictionary<int, int>();
         var decoder = new ProtoDecoder(after);
         for (var start = 0; decoder.TryReadTag(out var number, out var wire); start = decoder.At)
@@ -60,10 +60,10 @@ internal static class ProtobufUnknownFields
             }
 
             decoder.TryReadContent(number, wire, depth, out var content);
-            var existedBefore = messages.Remove(PlaceOf(field, content, counts), out var old);
+            var existedBefore = messages.Remove(IdentifyOccurrence(field, content, counts), out var old);
             if (!existedBefore && field.IsRepeated)
             {
-                throw Lost(shape);
+                throw CreateLostFieldsError(shape);
             }
 
             using var inner = new ProtoEncoder();
@@ -83,14 +83,14 @@ internal static class ProtobufUnknownFields
         // Only the last member of a oneof counts.
         if (messages.Keys.Any(place => shape.Find(place.Number)!.OneOf < 0))
         {
-            throw Lost(shape);
+            throw CreateLostFieldsError(shape);
         }
 
         to.WriteRaw(unknown.Written);
     }
 
     /// <summary>Copies the unknown fields of a message, and returns the messages in it.</summary>
-    private static Dictionary<(int Number, string Item), List<byte>> Split(ProtoShape shape, ReadOnlySpan<byte> data, ProtoEncoder unknown, int depth)
+    private static Dictionary<(int Number, string Item), List<byte>> SplitOffUnknownFields(ProtoShape shape, ReadOnlySpan<byte> data, ProtoEncoder unknown, int depth)
     {
         var messages = new Dictionary<(int Number, string Item), List<byte>>();
         var counts = new Dictionary<int, int>();
@@ -109,7 +109,7 @@ internal static class ProtobufUnknownFields
             else if (decoder.TryReadContent(number, wire, depth, out var content))
             {
                 // The parts of a single message add up. A later entry of a map replaces the earlier one.
-                var place = PlaceOf(field, content, counts);
+                var place = IdentifyOccurrence(field, content, counts);
                 if (field.IsMap || !messages.TryGetValue(place, out var bytes))
                 {
                     messages[place] = bytes = [];
@@ -123,11 +123,11 @@ internal static class ProtobufUnknownFields
     }
 
     /// <summary>Entries of a map are distinguished by their keys, and items of a list by their positions.</summary>
-    private static (int Number, string Item) PlaceOf(ProtoFieldShape field, ReadOnlySpan<byte> content, Dictionary<int, int> counts)
+    private static (int Number, string Item) IdentifyOccurrence(ProtoFieldShape field, ReadOnlySpan<byte> content, Dictionary<int, int> counts)
     {
         if (field.IsMap)
         {
-            return (field.Number, KeyOf(content));
+            return (field.Number, ReadMapKey(content));
         }
 
         if (!field.IsRepeated)
@@ -141,7 +141,7 @@ internal static class ProtobufUnknownFields
     }
 
     /// <returns>Empty for the default key, which writers may leave out.</returns>
-    private static string KeyOf(ReadOnlySpan<byte> entry)
+    private static string ReadMapKey(ReadOnlySpan<byte> entry)
     {
         var key = "";
         var decoder = new ProtoDecoder(entry);
@@ -166,5 +166,5 @@ internal static class ProtobufUnknownFields
         return key;
     }
 
-    private static FormatException Lost(ProtoShape shape) => new($"Fields within '{shape.Name}' are not in the schema, and would be lost.");
+    private static FormatException CreateLostFieldsError(ProtoShape shape) => new($"Fields within '{shape.Name}' are not in the schema, and would be lost.");
 }

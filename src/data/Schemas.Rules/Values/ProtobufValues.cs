@@ -26,7 +26,7 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
     public override object? Read(ReadOnlySpan<byte> data)
     {
         using var document = ReadJson(_reader, data);
-        return OfMessage(shape, document.RootElement);
+        return ReadMessage(shape, document.RootElement);
     }
 
     public override void Write(object? value, IBufferWriter<byte> destination) => WriteJson(_codec, value, destination);
@@ -107,7 +107,7 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
                 continue;
             }
 
-            var place = new FieldContext(message, $"{shape.Name}.{field.Name}", field.Name, TypeNameOf(field), field.Tags);
+            var place = new FieldContext(message, $"{shape.Name}.{field.Name}", field.Name, GetTypeName(field), field.Tags);
             var changed = value is IReadOnlyList<object?> list ? list.Select(Change).ToList() : Change(value);
             if (!ValueOrder.AreEqual(changed, value))
             {
@@ -131,7 +131,7 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
     /// <summary>An empty message differs from a missing one, also in proto3.</summary>
     private static bool TracksPresence(ProtoFieldShape field) => field.HasPresence || (field.IsMessage && !field.IsRepeated);
 
-    private static string TypeNameOf(ProtoFieldShape field) => field.Kind switch
+    private static string GetTypeName(ProtoFieldShape field) => field.Kind switch
     {
         ProtoKind.Bool => "BOOLEAN",
         ProtoKind.Double or ProtoKind.Float or ProtoKind.String or ProtoKind.Bytes or ProtoKind.Enum => field.Kind.ToString().ToUpperInvariant(),
@@ -140,24 +140,24 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
         _ => "INT",
     };
 
-    private static object? OfMessage(ProtoShape shape, JsonElement json)
+    private static object? ReadMessage(ProtoShape shape, JsonElement json)
     {
         switch (shape.Form)
         {
-            case ProtoForm.Timestamp when CelTimes.TryParseTime(JsonValues.TextOf(json), out var time):
-                return JsonValues.TextOf(json) is { Length: > ExactTimeLength } exact ? ExactTexts.Keep(time, exact) : time;
-            case ProtoForm.Duration when CelTimes.TryParseDuration(JsonValues.TextOf(json), out var duration):
-                return ExactTexts.Keep(duration, JsonValues.TextOf(json));
+            case ProtoForm.Timestamp when CelTimes.TryParseTime(JsonValues.GetString(json), out var time):
+                return JsonValues.GetString(json) is { Length: > ExactTimeLength } exact ? ExactTexts.Keep(time, exact) : time;
+            case ProtoForm.Duration when CelTimes.TryParseDuration(JsonValues.GetString(json), out var duration):
+                return ExactTexts.Keep(duration, JsonValues.GetString(json));
             case ProtoForm.OnlyField:
-                return OfField(shape.Fields[0], json);
+                return ReadField(shape.Fields[0], json);
             case ProtoForm.Fields:
-                var message = new ValueMap(shape.Name, name => AbsentOf(shape, name));
+                var message = new ValueMap(shape.Name, name => FindFieldDefault(shape, name));
                 foreach (var member in json.EnumerateObject())
                 {
-                    var field = shape.Fields[shape.Find(JsonValues.NameOf(member))];
-                    var value = OfField(field, member.Value);
+                    var field = shape.Fields[shape.Find(JsonValues.GetMemberName(member))];
+                    var value = ReadField(field, member.Value);
                     // For a field without presence, the default value means that it is not set.
-                    if (TracksPresence(field) || !ValueOrder.AreEqual(value, DefaultOf(field)))
+                    if (TracksPresence(field) || !ValueOrder.AreEqual(value, GetDefaultValue(field)))
                     {
                         message[field.Name] = value;
                     }
@@ -169,34 +169,34 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
         }
     }
 
-    private static object? OfField(ProtoFieldShape field, JsonElement json)
+    private static object? ReadField(ProtoFieldShape field, JsonElement json)
     {
         if (field.IsMap)
         {
             var map = new ValueMap();
             foreach (var member in json.EnumerateObject())
             {
-                map[KeyOf(field.Message!.Fields[0], JsonValues.NameOf(member))] = OfValue(field.Message.Fields[1], member.Value);
+                map[ParseMapKey(field.Message!.Fields[0], JsonValues.GetMemberName(member))] = ReadSingleValue(field.Message.Fields[1], member.Value);
             }
 
             return map;
         }
 
-        return field.IsRepeated ? json.EnumerateArray().Select(item => OfValue(field, item)).ToList() : OfValue(field, json);
+        return field.IsRepeated ? json.EnumerateArray().Select(item => ReadSingleValue(field, item)).ToList() : ReadSingleValue(field, json);
     }
 
-    private static object? OfValue(ProtoFieldShape field, JsonElement json) => field.Kind switch
+    private static object? ReadSingleValue(ProtoFieldShape field, JsonElement json) => field.Kind switch
     {
-        ProtoKind.Message or ProtoKind.Group => field.Message is null ? RuleJsonCodec.Read(json) : OfMessage(field.Message, json),
-        ProtoKind.String => JsonValues.TextOf(json),
+        ProtoKind.Message or ProtoKind.Group => field.Message is null ? RuleJsonCodec.Read(json) : ReadMessage(field.Message, json),
+        ProtoKind.String => JsonValues.GetString(json),
         ProtoKind.Bytes => json.GetBytesFromBase64(),
-        _ => OfBits(field, ProtoScalars.Parse(field, json)),
+        _ => DecodeScalar(field, ProtoScalars.Parse(field, json)),
     };
 
-    private static object KeyOf(ProtoFieldShape field, string text) =>
-        field.Kind == ProtoKind.String ? text : OfBits(field, ProtoScalars.ParseKey(field, text));
+    private static object ParseMapKey(ProtoFieldShape field, string text) =>
+        field.Kind == ProtoKind.String ? text : DecodeScalar(field, ProtoScalars.ParseKey(field, text));
 
-    private static object OfBits(ProtoFieldShape field, ulong bits)
+    private static object DecodeScalar(ProtoFieldShape field, ulong bits)
     {
         // An unsigned value becomes CEL's int if it fits, so that expressions can mix it with plain numbers.
         // Confluent's clients do the same.
@@ -208,7 +208,7 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
         return WidenNumber(ProtoValueReader.DecodeScalar(field.Kind, bits));
     }
 
-    private static Absent? AbsentOf(ProtoShape shape, string name)
+    private static Absent? FindFieldDefault(ProtoShape shape, string name)
     {
         var position = shape.Find(name);
         if (position < 0)
@@ -218,14 +218,14 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
 
         // The shape also finds a field by its JSON name, which expressions cannot use.
         var field = shape.Fields[position];
-        return field.Name == name ? new Absent(DefaultOf(field)) : null;
+        return field.Name == name ? new Absent(GetDefaultValue(field)) : null;
     }
 
-    private static object? DefaultOf(ProtoFieldShape field) => field switch
+    private static object? GetDefaultValue(ProtoFieldShape field) => field switch
     {
         { IsMap: true } => new ValueMap(),
         { IsRepeated: true } => new List<object?>(),
-        { Message: { Form: ProtoForm.Fields } message } => new ValueMap(message.Name, name => AbsentOf(message, name)),
+        { Message: { Form: ProtoForm.Fields } message } => new ValueMap(message.Name, name => FindFieldDefault(message, name)),
         { IsMessage: true } => field.Message?.Form switch
         {
             ProtoForm.Timestamp => DateTimeOffset.UnixEpoch,
@@ -235,6 +235,6 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
         },
         { Kind: ProtoKind.String } => field.DefaultText,
         { Kind: ProtoKind.Bytes } => Encoding.Latin1.GetBytes(field.DefaultText),
-        _ => OfBits(field, field.Default),
+        _ => DecodeScalar(field, field.Default),
     };
 }

@@ -17,7 +17,7 @@ internal static class RuleJsonCodec
                 var map = new ValueMap();
                 foreach (var member in json.EnumerateObject())
                 {
-                    map[JsonValues.NameOf(member)] = Read(member.Value);
+                    map[JsonValues.GetMemberName(member)] = Read(member.Value);
                 }
 
                 return map;
@@ -26,7 +26,7 @@ internal static class RuleJsonCodec
             case JsonValueKind.Number:
                 return ReadNumber(json);
             case JsonValueKind.String:
-                return JsonValues.TextOf(json);
+                return JsonValues.GetString(json);
             default:
                 return json.ValueKind == JsonValueKind.Null ? null : json.ValueKind == JsonValueKind.True;
         }

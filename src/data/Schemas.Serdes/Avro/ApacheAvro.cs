@@ -9,7 +9,7 @@ namespace Milena.Schemas.Serdes;
 
 internal static class ApacheAvro
 {
-    public static bool IsFor(Type type) => type == typeof(GenericRecord) || typeof(ISpecificRecord).IsAssignableFrom(type);
+    public static bool IsLibraryType(Type type) => type == typeof(GenericRecord) || typeof(ISpecificRecord).IsAssignableFrom(type);
 }
 
 /// <summary>
@@ -41,7 +41,7 @@ internal sealed class ApacheAvro<T>(SchemaDefinition? schema) : DataFormat<T>
 
     public override DataWriter<T> CreateWriter(ParsedSchema schema)
     {
-        var parsed = Parse(schema);
+        var parsed = ToLibrarySchema(schema);
         DatumWriter<T> writer = IsGeneric ? new GenericDatumWriter<T>(parsed) : new SpecificDatumWriter<T>(parsed);
         return (value, destination) =>
         {
@@ -53,10 +53,10 @@ internal sealed class ApacheAvro<T>(SchemaDefinition? schema) : DataFormat<T>
 
     public override DataReader<T> CreateReader(ParsedSchema? writer)
     {
-        var writerSchema = Parse(writer!);
+        var writerSchema = ToLibrarySchema(writer!);
         DatumReader<T> reader = IsGeneric
             ? new GenericDatumReader<T>(writerSchema, writerSchema)
-            : new SpecificDatumReader<T>(writerSchema, SchemaOfType() ?? writerSchema);
+            : new SpecificDatumReader<T>(writerSchema, GetGeneratedClassSchema() ?? writerSchema);
         return data => reader.Read(default!, new BinaryDecoder(new MemoryStream(data.ToArray(), writable: false)));
     }
 
@@ -70,11 +70,11 @@ internal sealed class ApacheAvro<T>(SchemaDefinition? schema) : DataFormat<T>
         }
 
         var derived = new ValueSchema(new SchemaDefinition(SchemaFormat.Avro, text), recordSchema.Fullname);
-        return _byText.GetOrAdd(text, derived.Replaced(schema));
+        return _byText.GetOrAdd(text, derived.WithOverride(schema));
     }
 
     /// <returns>Null for an interface or abstract class: each record is then read as the class that its schema names.</returns>
-    private static global::Avro.Schema? SchemaOfType()
+    private static global::Avro.Schema? GetGeneratedClassSchema()
     {
         if (typeof(T).IsInterface || typeof(T).IsAbstract)
         {
@@ -84,7 +84,7 @@ internal sealed class ApacheAvro<T>(SchemaDefinition? schema) : DataFormat<T>
         return ((ISpecificRecord)Activator.CreateInstance<T>()!).Schema;
     }
 
-    private static global::Avro.Schema Parse(ParsedSchema schema)
+    private static global::Avro.Schema ToLibrarySchema(ParsedSchema schema)
     {
         try
         {

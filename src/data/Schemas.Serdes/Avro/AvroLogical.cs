@@ -7,9 +7,9 @@ internal static class AvroLogical
     private const int MaxDigits = 1000;
 
     /// <summary>The unit of a timestamp or a time of day, in ticks of 100 ns; null for other types.</summary>
-    public static double? UnitOf(AvroType type, bool isTimeOfDay)
+    public static double? GetTicksPerUnit(AvroType type, bool isTimeOfDay)
     {
-        var nanosecondsPerUnit = AvroLogicalText.UnitOf(type);
+        var nanosecondsPerUnit = AvroLogicalText.GetNanosecondsPerUnit(type);
         var isTime = nanosecondsPerUnit > 0 && type.LogicalType != AvroNames.DateType;
         if (!isTime || AvroLogicalText.IsTimeOfDay(type) != isTimeOfDay)
         {
@@ -24,18 +24,18 @@ internal static class AvroLogical
     public static bool IsGuid(AvroType type) => type.Kind == AvroKind.String || (type.Kind == AvroKind.Fixed && type.Size == GuidSize);
 
     /// <summary>The precision and scale of a decimal; null for other types.</summary>
-    public static (int Precision, int Scale)? DigitsOf(AvroType type)
+    public static (int Precision, int Scale)? GetPrecisionAndScale(AvroType type)
     {
         var isDecimal = type.Kind is AvroKind.Bytes or AvroKind.Fixed && type.LogicalType == AvroNames.DecimalType;
-        if (!isDecimal || NumberOf(type, AvroNames.Precision) is not { } precision)
+        if (!isDecimal || ReadDigitCount(type, AvroNames.Precision) is not { } precision)
         {
             return null;
         }
 
-        return (precision, NumberOf(type, AvroNames.Scale) ?? 0);
+        return (precision, ReadDigitCount(type, AvroNames.Scale) ?? 0);
     }
 
-    private static int? NumberOf(AvroType type, string property)
+    private static int? ReadDigitCount(AvroType type, string property)
     {
         var digits = type.NumberOf(property);
         return digits is >= 0 and <= MaxDigits ? digits : null;

@@ -15,14 +15,14 @@ internal sealed class AvroLosses<T>
 {
     private const BindingFlags Public = BindingFlags.Public | BindingFlags.Instance;
 
-    private readonly ClrRecord _record = ClrTypes.RecordOf(typeof(T));
-    private readonly List<MemberInfo> _leftOut;
-    private readonly ConcurrentDictionary<Type, MemberInfo?> _added = new();
+    private readonly ClrRecord _record = ClrTypes.GetRecord(typeof(T));
+    private readonly List<MemberInfo> _unmappedMembers;
+    private readonly ConcurrentDictionary<Type, MemberInfo?> _addedMemberBySubclass = new();
 
     public AvroLosses()
     {
         var mappedNames = _record.Members.Select(member => member.Property.Name).ToHashSet();
-        _leftOut = [.. StoredIn(typeof(T)).Where(member => !mappedNames.Contains(member.Name))];
+        _unmappedMembers = [.. GetDataMembers(typeof(T)).Where(member => !mappedNames.Contains(member.Name))];
     }
 
     /// <exception cref="NotSupportedException">A reader would not get all data of the value.</exception>
@@ -33,7 +33,7 @@ internal sealed class AvroLosses<T>
             CheckSubclassAddsNoData(value!.GetType());
         }
 
-        if (_leftOut.Count > 0 && FindLost(value!) is { } lost)
+        if (_unmappedMembers.Count > 0 && FindLostMember(value!) is { } lost)
         {
             throw new NotSupportedException(
                 $"{typeof(T).Name}.{lost.Name} would be lost, because Avro has only the public properties that can be set. Make it one, with 'set', "
@@ -48,7 +48,7 @@ internal sealed class AvroLosses<T>
             return;
         }
 
-        var added = _added.GetOrAdd(type, FindAdded);
+        var added = _addedMemberBySubclass.GetOrAdd(type, FindMemberAddedBySubclass);
         if (added is not null)
         {
             throw new NotSupportedException(
@@ -58,7 +58,7 @@ internal sealed class AvroLosses<T>
     }
 
     /// <summary>The public members that hold data. Properties that are only computed do not.</summary>
-    private static IEnumerable<MemberInfo> StoredIn(Type type) => type.GetProperties(Public)
+    private static IEnumerable<MemberInfo> GetDataMembers(Type type) => type.GetProperties(Public)
         .Where(IsDataProperty)
         .Concat<MemberInfo>(type.GetFields(Public))
         .Where(member => !member.IsDefined(typeof(IgnoreDataMemberAttribute)));
@@ -81,7 +81,7 @@ internal sealed class AvroLosses<T>
         return declaredProperties.Any(declared => declared.Name == property.Name && declared.CanWrite);
     }
 
-    private static MemberInfo? FindAdded(Type derived) => StoredIn(derived).FirstOrDefault(IsDeclaredBySubclass);
+    private static MemberInfo? FindMemberAddedBySubclass(Type derived) => GetDataMembers(derived).FirstOrDefault(IsDeclaredBySubclass);
 
     private static bool IsDeclaredBySubclass(MemberInfo member)
     {
@@ -89,12 +89,12 @@ internal sealed class AvroLosses<T>
         return !firstDeclaration.DeclaringType!.IsAssignableFrom(typeof(T));
     }
 
-    private static object? ValueOf(MemberInfo member, object instance) =>
+    private static object? GetMemberValue(MemberInfo member, object instance) =>
         member is PropertyInfo property ? property.GetValue(instance) : ((FieldInfo)member).GetValue(instance);
 
     /// <summary>Compares contents, because most classes are equal only to themselves.</summary>
     /// <param name="inProgress">The objects that are being compared. One that is met again is part of a cycle.</param>
-    private static bool AreSame(object? left, object? right, HashSet<object> inProgress)
+    private static bool HaveEqualContents(object? left, object? right, HashSet<object> inProgress)
     {
         if (Equals(left, right))
         {
@@ -118,15 +118,15 @@ internal sealed class AvroLosses<T>
             return true;
         }
 
-        var leftParts = PartsOf(left).ToList();
-        var rightParts = PartsOf(right).ToList();
-        var areSame = leftParts.Count == rightParts.Count && leftParts.Zip(rightParts).All(pair => AreSame(pair.First, pair.Second, inProgress));
+        var leftParts = GetItemsOrFieldValues(left).ToList();
+        var rightParts = GetItemsOrFieldValues(right).ToList();
+        var areSame = leftParts.Count == rightParts.Count && leftParts.Zip(rightParts).All(pair => HaveEqualContents(pair.First, pair.Second, inProgress));
         inProgress.Remove(left);
         return areSame;
     }
 
     /// <summary>The items of a collection, or else all fields.</summary>
-    private static IEnumerable<object?> PartsOf(object value)
+    private static IEnumerable<object?> GetItemsOrFieldValues(object value)
     {
         if (value is IEnumerable items and not ValueType)
         {
@@ -147,7 +147,7 @@ internal sealed class AvroLosses<T>
         return declaredFields.Concat(GetFieldsIncludingInherited(type.BaseType));
     }
 
-    private MemberInfo? FindLost(object value)
+    private MemberInfo? FindLostMember(object value)
     {
         var copy = ConstructCopy(value);
         foreach (var member in _record.Members.Where(member => member.Parameter is null))
@@ -156,7 +156,7 @@ internal sealed class AvroLosses<T>
         }
 
         var inProgress = new HashSet<object>(ReferenceEqualityComparer.Instance) { value };
-        return _leftOut.Find(member => !AreSame(ValueOf(member, value), ValueOf(member, copy), inProgress));
+        return _unmappedMembers.Find(member => !HaveEqualContents(GetMemberValue(member, value), GetMemberValue(member, copy), inProgress));
     }
 
     private object ConstructCopy(object value)

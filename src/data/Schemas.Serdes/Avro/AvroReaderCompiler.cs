@@ -19,38 +19,38 @@ internal sealed class AvroReaderCompiler
     public static AvroRead<T> Compile<T>(AvroType writer, ClrType type) => (AvroRead<T>)new AvroReaderCompiler().Compile(writer, type);
 
     private Delegate Compile(AvroType writer, ClrType type) =>
-        Expression.Lambda(typeof(AvroRead<>).MakeGenericType(type.Declared), Read(writer, type), _data).Compile();
+        Expression.Lambda(typeof(AvroRead<>).MakeGenericType(type.Declared), BuildValueRead(writer, type), _data).Compile();
 
     /// <returns>An expression of the declared type, which may be a nullable value type.</returns>
-    private Expression Read(AvroType writer, ClrType type)
+    private Expression BuildValueRead(AvroType writer, ClrType type)
     {
         switch (writer.Kind)
         {
             case AvroKind.Union:
-                return ReadUnion(writer, type);
+                return BuildUnionRead(writer, type);
             case AvroKind.Null:
                 if (!type.IsNullable)
                 {
-                    throw Mismatch(writer, type);
+                    throw CreateMismatchError(writer, type);
                 }
 
-                return Expression.Block(Call(nameof(AvroDecoder.ReadNull)), Expression.Default(type.Declared));
+                return Expression.Block(CallDecoder(nameof(AvroDecoder.ReadNull)), Expression.Default(type.Declared));
             case AvroKind.Record when type.Kind == ClrKind.Record:
-                return Declare(ReadRecord(writer, type.Type), type);
+                return ConvertToDeclaredType(BuildRecordRead(writer, type.Type), type);
             case AvroKind.Array when type.Kind == ClrKind.List:
-                return ReadItems(GetCollectionReaderName(type), writer, type);
+                return BuildCollectionRead(GetCollectionReaderName(type), writer, type);
             case AvroKind.Map when type.Kind == ClrKind.Map:
-                return ReadItems(nameof(CompiledAvroHelpers.ReadMap), writer, type);
+                return BuildCollectionRead(nameof(CompiledAvroHelpers.ReadMap), writer, type);
             case AvroKind.Enum when type.Kind == ClrKind.Enum || type.Type == typeof(string):
-                return Declare(ReadSymbol(writer, type.Type), type);
+                return ConvertToDeclaredType(BuildEnumRead(writer, type.Type), type);
             default:
                 if (type.Kind is not (ClrKind.Value or ClrKind.Enum))
                 {
-                    throw Mismatch(writer, type);
+                    throw CreateMismatchError(writer, type);
                 }
 
-                var value = Convert(writer, type) ?? throw Mismatch(writer, type);
-                return Declare(value, type);
+                var value = BuildConvertingRead(writer, type) ?? throw CreateMismatchError(writer, type);
+                return ConvertToDeclaredType(value, type);
         }
     }
 
@@ -65,30 +65,30 @@ internal sealed class AvroReaderCompiler
         return acceptsList ? nameof(CompiledAvroHelpers.ReadList) : nameof(CompiledAvroHelpers.ReadSet);
     }
 
-    private Expression ReadUnion(AvroType writer, ClrType type)
+    private Expression BuildUnionRead(AvroType writer, ClrType type)
     {
         // A branch that does not fit the .NET type is an error only when the data uses that branch.
         var branches = new List<Expression>();
         foreach (var branch in writer.Parts)
         {
-            var problem = TryRead(branch, type, out var branchRead);
-            branches.Add(branchRead ?? Fail(type.Declared, problem!));
+            var problem = BuildReadOrGetProblem(branch, type, out var branchRead);
+            branches.Add(branchRead ?? BuildFailure(type.Declared, problem!));
         }
 
         return Expression.Switch(
             type.Declared,
-            Call(nameof(AvroDecoder.ReadBranch), Expression.Constant(branches.Count)),
-            Fail(type.Declared, "The data has an index here that no branch of the union has."),
+            CallDecoder(nameof(AvroDecoder.ReadBranch), Expression.Constant(branches.Count)),
+            BuildFailure(type.Declared, "The data has an index here that no branch of the union has."),
             comparison: null,
             branches.Select((read, i) => Expression.SwitchCase(read, Expression.Constant(i))));
     }
 
     /// <returns>The reason why the data cannot be read as the type; null if it can.</returns>
-    private string? TryRead(AvroType writer, ClrType type, out Expression? read)
+    private string? BuildReadOrGetProblem(AvroType writer, ClrType type, out Expression? read)
     {
         try
         {
-            read = Read(writer, type);
+            read = BuildValueRead(writer, type);
             return null;
         }
         catch (InvalidSchemaException e)
@@ -98,7 +98,7 @@ internal sealed class AvroReaderCompiler
         }
     }
 
-    private MethodCallExpression ReadRecord(AvroType writer, Type type)
+    private MethodCallExpression BuildRecordRead(AvroType writer, Type type)
     {
         if (_mismatches.TryGetValue((writer, type), out var mismatch))
         {
@@ -113,13 +113,13 @@ internal sealed class AvroReaderCompiler
             _records[(writer, type)] = reader;
             try
             {
-                SetBody(ReadFields(writer, ClrTypes.RecordOf(type)));
+                SetBody(BuildFieldReads(writer, ClrTypes.GetRecord(type)));
             }
             catch (InvalidSchemaException e)
             {
                 // A member that compiled successfully may already refer to this reader, so the reader needs a body that fails.
                 _mismatches[(writer, type)] = e.Message;
-                SetBody(Fail(type, e.Message));
+                SetBody(BuildFailure(type, e.Message));
                 throw;
             }
         }
@@ -133,21 +133,21 @@ internal sealed class AvroReaderCompiler
         }
     }
 
-    private BlockExpression ReadFields(AvroType writer, ClrRecord record)
+    private BlockExpression BuildFieldReads(AvroType writer, ClrRecord record)
     {
         var variables = new Dictionary<ClrMember, ParameterExpression>();
         var steps = new List<Expression>();
         if (writer.Fields.Count == 0)
         {
-            steps.Add(Call(nameof(AvroDecoder.ReadNull)));
+            steps.Add(CallDecoder(nameof(AvroDecoder.ReadNull)));
         }
 
         foreach (var field in writer.Fields)
         {
-            if (record.Find(field.Name, []) is { } member && !variables.ContainsKey(member))
+            if (record.FindMember(field.Name, []) is { } member && !variables.ContainsKey(member))
             {
                 variables[member] = Expression.Variable(member.Type.Declared, member.Name);
-                if (TryRead(field.Type, member.Type, out var read) is { } problem)
+                if (BuildReadOrGetProblem(field.Type, member.Type, out var read) is { } problem)
                 {
                     throw new InvalidSchemaException(
                         $"The field '{field.Name}' of '{writer.BranchName}' does not fit {record.Type.Name}.{member.Property.Name}: {problem}");
@@ -163,11 +163,11 @@ internal sealed class AvroReaderCompiler
             }
         }
 
-        var declared = ClrTypes.DeclaredSchemaOf(record.Type)?.Type;
+        var declared = ClrTypes.FindDeclaredSchema(record.Type)?.Type;
         foreach (var member in record.Members.Where(member => !variables.ContainsKey(member)))
         {
             variables[member] = Expression.Variable(member.Type.Declared, member.Name);
-            var defaultValue = DefaultOf(record, member, declared?.FieldsByName.GetValueOrDefault(member.Name));
+            var defaultValue = BuildDefaultValue(record, member, declared?.FieldsByName.GetValueOrDefault(member.Name));
             steps.Add(Expression.Assign(variables[member], defaultValue));
         }
 
@@ -192,7 +192,7 @@ internal sealed class AvroReaderCompiler
     }
 
     /// <param name="declared">The member's field in the schema that its type declares; null if there is none.</param>
-    private Expression DefaultOf(ClrRecord record, ClrMember member, AvroField? declared)
+    private Expression BuildDefaultValue(ClrRecord record, ClrMember member, AvroField? declared)
     {
         var type = member.Type.Declared;
         if (declared?.Default is not null)
@@ -218,7 +218,7 @@ internal sealed class AvroReaderCompiler
         return Expression.Convert(Expression.Constant(member.Default), type);
     }
 
-    private UnaryExpression ReadItems(string method, AvroType writer, ClrType type)
+    private UnaryExpression BuildCollectionRead(string method, AvroType writer, ClrType type)
     {
         var item = type.Item!;
         return Expression.Convert(
@@ -226,13 +226,13 @@ internal sealed class AvroReaderCompiler
             type.Type);
     }
 
-    private MethodCallExpression ReadSymbol(AvroType writer, Type type)
+    private MethodCallExpression BuildEnumRead(AvroType writer, Type type)
     {
         var values = Array.CreateInstance(type, writer.Symbols.Count);
         var isKnown = new bool[writer.Symbols.Count];
-        var readerSymbols = type == typeof(string) ? [.. writer.Symbols.Select(symbol => (symbol, (object)symbol))] : AvroTypeSchema.SymbolsOf(type);
+        var readerSymbols = type == typeof(string) ? [.. writer.Symbols.Select(symbol => (symbol, (object)symbol))] : AvroTypeSchema.GetEnumSymbols(type);
         var byName = readerSymbols.DistinctBy(symbol => symbol.Name).ToDictionary();
-        var defaultSymbol = ClrTypes.DeclaredSchemaOf(type)?.Type.DefaultSymbol;
+        var defaultSymbol = ClrTypes.FindDeclaredSchema(type)?.Type.DefaultSymbol;
         var fallback = defaultSymbol is null ? null : byName.GetValueOrDefault(defaultSymbol);
         foreach (var (index, symbol) in writer.Symbols.Index())
         {
@@ -249,9 +249,9 @@ internal sealed class AvroReaderCompiler
     }
 
     /// <returns>Null if the primitive value cannot be converted to the type.</returns>
-    private Expression? Convert(AvroType writer, ClrType type)
+    private Expression? BuildConvertingRead(AvroType writer, ClrType type)
     {
-        var value = ReadPrimitive(writer);
+        var value = BuildPrimitiveRead(writer);
         var target = type.Type;
         if (value is null || value.Type == target)
         {
@@ -265,23 +265,23 @@ internal sealed class AvroReaderCompiler
 
         if (target == typeof(Guid))
         {
-            return AvroLogical.IsGuid(writer) ? Values(nameof(CompiledAvroHelpers.GuidOf), value) : null;
+            return AvroLogical.IsGuid(writer) ? CallHelper(nameof(CompiledAvroHelpers.GuidOf), value) : null;
         }
 
         if (target == typeof(DateOnly))
         {
-            return AvroLogical.IsDate(writer) ? Values(nameof(CompiledAvroHelpers.DateOf), value) : null;
+            return AvroLogical.IsDate(writer) ? CallHelper(nameof(CompiledAvroHelpers.ToDateOnly), value) : null;
         }
 
         if (GetTimeConverterName(target) is { } converter)
         {
             var isTimeOfDay = target == typeof(TimeOnly) || target == typeof(TimeSpan);
-            if (AvroLogical.UnitOf(writer, isTimeOfDay) is not { } unit)
+            if (AvroLogical.GetTicksPerUnit(writer, isTimeOfDay) is not { } unit)
             {
                 return null;
             }
 
-            return Values(converter, Expression.Convert(value, typeof(long)), Expression.Constant(unit));
+            return CallHelper(converter, Expression.Convert(value, typeof(long)), Expression.Constant(unit));
         }
 
         var isNumeric = target.IsPrimitive && target != typeof(bool) && target != typeof(char);
@@ -289,7 +289,7 @@ internal sealed class AvroReaderCompiler
         {
             AvroKind.Int or AvroKind.Long when target.IsEnum || isNumeric => Expression.ConvertChecked(value, target),
             AvroKind.Float when target == typeof(double) => Expression.Convert(value, target),
-            AvroKind.Bytes when target == typeof(string) => Values(nameof(CompiledAvroHelpers.TextOf), value),
+            AvroKind.Bytes when target == typeof(string) => CallHelper(nameof(CompiledAvroHelpers.TextOf), value),
             AvroKind.String when target == typeof(byte[]) =>
                 Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadBytes), null, _data),
             _ => null,
@@ -298,43 +298,43 @@ internal sealed class AvroReaderCompiler
 
     private static MethodCallExpression? ConvertToDecimal(AvroType writer, Expression bytes)
     {
-        if (AvroLogical.DigitsOf(writer) is not { } digits)
+        if (AvroLogical.GetPrecisionAndScale(writer) is not { } digits)
         {
             return null;
         }
 
         // The default scale says nothing about a member, and would turn 9.5 into 9.50000000000000.
         var keepsZeros = Expression.Constant(digits != ClrType.DefaultDigits);
-        return Values(nameof(CompiledAvroHelpers.DecimalOf), bytes, Expression.Constant(digits.Scale), keepsZeros);
+        return CallHelper(nameof(CompiledAvroHelpers.ToDecimal), bytes, Expression.Constant(digits.Scale), keepsZeros);
     }
 
     private static string? GetTimeConverterName(Type target)
     {
         if (target == typeof(DateTime))
         {
-            return nameof(CompiledAvroHelpers.TimeOf);
+            return nameof(CompiledAvroHelpers.ToDateTime);
         }
 
         if (target == typeof(DateTimeOffset))
         {
-            return nameof(CompiledAvroHelpers.OffsetTimeOf);
+            return nameof(CompiledAvroHelpers.ToDateTimeOffset);
         }
 
         if (target == typeof(TimeOnly))
         {
-            return nameof(CompiledAvroHelpers.TimeOfDayOf);
+            return nameof(CompiledAvroHelpers.ToTimeOnly);
         }
 
-        return target == typeof(TimeSpan) ? nameof(CompiledAvroHelpers.SpanOf) : null;
+        return target == typeof(TimeSpan) ? nameof(CompiledAvroHelpers.ToTimeSpan) : null;
     }
 
-    private MethodCallExpression? ReadPrimitive(AvroType writer) => writer.Kind switch
+    private MethodCallExpression? BuildPrimitiveRead(AvroType writer) => writer.Kind switch
     {
-        AvroKind.Boolean => Call(nameof(AvroDecoder.ReadBoolean)),
-        AvroKind.Int => Call(nameof(AvroDecoder.ReadInt)),
-        AvroKind.Long => Call(nameof(AvroDecoder.ReadLong)),
-        AvroKind.Float => Call(nameof(AvroDecoder.ReadFloat)),
-        AvroKind.Double => Call(nameof(AvroDecoder.ReadDouble)),
+        AvroKind.Boolean => CallDecoder(nameof(AvroDecoder.ReadBoolean)),
+        AvroKind.Int => CallDecoder(nameof(AvroDecoder.ReadInt)),
+        AvroKind.Long => CallDecoder(nameof(AvroDecoder.ReadLong)),
+        AvroKind.Float => CallDecoder(nameof(AvroDecoder.ReadFloat)),
+        AvroKind.Double => CallDecoder(nameof(AvroDecoder.ReadDouble)),
         AvroKind.String => Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadString), null, _data),
         AvroKind.Bytes => Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadBytes), null, _data),
         AvroKind.Fixed =>
@@ -342,19 +342,19 @@ internal sealed class AvroReaderCompiler
         _ => null,
     };
 
-    private MethodCallExpression Call(string method, params Expression[] arguments) =>
+    private MethodCallExpression CallDecoder(string method, params Expression[] arguments) =>
         Expression.Call(_data, typeof(AvroDecoder).GetMethod(method, BindingFlags.Public | BindingFlags.Instance)!, arguments);
 
-    private static MethodCallExpression Values(string method, params Expression[] arguments) =>
+    private static MethodCallExpression CallHelper(string method, params Expression[] arguments) =>
         Expression.Call(typeof(CompiledAvroHelpers), method, null, arguments);
 
-    private static MethodCallExpression Fail(Type type, string problem) =>
+    private static MethodCallExpression BuildFailure(Type type, string problem) =>
         Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.Fail), [type], Expression.Constant(problem));
 
-    private static Expression Declare(Expression value, ClrType type) =>
+    private static Expression ConvertToDeclaredType(Expression value, ClrType type) =>
         value.Type == type.Declared ? value : Expression.Convert(value, type.Declared);
 
-    private static InvalidSchemaException Mismatch(AvroType writer, ClrType type)
+    private static InvalidSchemaException CreateMismatchError(AvroType writer, ClrType type)
     {
         if (writer.Kind == AvroKind.Null)
         {

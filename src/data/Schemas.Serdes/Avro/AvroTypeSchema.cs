@@ -9,33 +9,33 @@ namespace Milena.Schemas.Serdes;
 /// <summary>Derives an Avro schema from a .NET type.</summary>
 internal sealed class AvroTypeSchema
 {
-    private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions RelaxedEscaping = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    private readonly Dictionary<string, Type> _named = [];
+    private readonly Dictionary<string, Type> _definedTypes = [];
 
     /// <exception cref="NotSupportedException">A part of the type has no Avro equivalent.</exception>
-    public static string Of(ClrType type) => new AvroTypeSchema().Write(type)!.ToJsonString(Readable);
+    public static string Derive(ClrType type) => new AvroTypeSchema().WriteType(type)!.ToJsonString(RelaxedEscaping);
 
     /// <summary>The names of an enum's values in Avro, in their order in .NET.</summary>
-    public static IReadOnlyList<(string Name, object Value)> SymbolsOf(Type type) =>
+    public static IReadOnlyList<(string Name, object Value)> GetEnumSymbols(Type type) =>
     [
         .. type.GetFields(BindingFlags.Public | BindingFlags.Static)
             .Select(field => (field.GetCustomAttribute<AvroNameAttribute>()?.Name ?? field.Name, field.GetValue(null)!)),
     ];
 
-    private JsonNode Write(ClrType type) => type.IsNullable ? new JsonArray("null", WriteValue(type)) : WriteValue(type);
+    private JsonNode WriteType(ClrType type) => type.IsNullable ? new JsonArray("null", WriteNonNullType(type)) : WriteNonNullType(type);
 
-    private JsonNode WriteValue(ClrType type) => type.Kind switch
+    private JsonNode WriteNonNullType(ClrType type) => type.Kind switch
     {
-        ClrKind.List => new JsonObject { ["type"] = "array", ["items"] = Write(type.Item!) },
-        ClrKind.Map => new JsonObject { ["type"] = "map", ["values"] = Write(type.Item!) },
-        ClrKind.Enum => Define(ClrTypes.NameOf(type.Type), type.Type, [], name => new JsonObject
+        ClrKind.List => new JsonObject { ["type"] = "array", ["items"] = WriteType(type.Item!) },
+        ClrKind.Map => new JsonObject { ["type"] = "map", ["values"] = WriteType(type.Item!) },
+        ClrKind.Enum => DefineOrReferenceNamedType(ClrTypes.GetAvroName(type.Type), type.Type, [], name => new JsonObject
         {
             ["type"] = "enum",
             ["name"] = name,
-            ["symbols"] = new JsonArray([.. SymbolsOf(type.Type).Select(symbol => JsonValue.Create(symbol.Name))]),
+            ["symbols"] = new JsonArray([.. GetEnumSymbols(type.Type).Select(symbol => JsonValue.Create(symbol.Name))]),
         }),
-        ClrKind.Record => WriteRecord(ClrTypes.RecordOf(type.Type)),
+        ClrKind.Record => WriteRecord(ClrTypes.GetRecord(type.Type)),
         _ => WritePrimitive(type),
     };
 
@@ -47,19 +47,19 @@ internal sealed class AvroTypeSchema
         var scalar when scalar == typeof(string) => "string",
         var scalar when scalar == typeof(byte[]) => "bytes",
         var scalar when scalar == typeof(uint) || scalar == typeof(long) || scalar.IsEnum => "long",
-        var scalar when scalar == typeof(Guid) => Logical("string", "uuid"),
-        var scalar when scalar == typeof(DateTime) || scalar == typeof(DateTimeOffset) => Logical("long", "timestamp-micros"),
-        var scalar when scalar == typeof(DateOnly) => Logical("int", "date"),
-        var scalar when scalar == typeof(TimeOnly) || scalar == typeof(TimeSpan) => Logical("long", "time-micros"),
+        var scalar when scalar == typeof(Guid) => WriteLogicalType("string", "uuid"),
+        var scalar when scalar == typeof(DateTime) || scalar == typeof(DateTimeOffset) => WriteLogicalType("long", "timestamp-micros"),
+        var scalar when scalar == typeof(DateOnly) => WriteLogicalType("int", "date"),
+        var scalar when scalar == typeof(TimeOnly) || scalar == typeof(TimeSpan) => WriteLogicalType("long", "time-micros"),
         var scalar when scalar == typeof(decimal) =>
             new JsonObject { ["type"] = "bytes", ["logicalType"] = "decimal", ["precision"] = type.Precision, ["scale"] = type.Scale },
         _ => "int",
     };
 
-    private static JsonObject Logical(string type, string logical) => new() { ["type"] = type, ["logicalType"] = logical };
+    private static JsonObject WriteLogicalType(string type, string logical) => new() { ["type"] = type, ["logicalType"] = logical };
 
     private JsonNode WriteRecord(ClrRecord record) =>
-        Define(record.Name, record.Type, record.Aliases, name => WriteRecordDefinition(name, record));
+        DefineOrReferenceNamedType(record.Name, record.Type, record.Aliases, name => WriteRecordDefinition(name, record));
 
     private JsonObject WriteRecordDefinition(string name, ClrRecord record)
     {
@@ -68,7 +68,7 @@ internal sealed class AvroTypeSchema
         {
             // The default of a union must match its first branch.
             var putsNullLast = member is { HasDefault: true, Default: not null, Type.IsNullable: true };
-            var fieldType = putsNullLast ? new JsonArray(WriteValue(member.Type), "null") : Write(member.Type);
+            var fieldType = putsNullLast ? new JsonArray(WriteNonNullType(member.Type), "null") : WriteType(member.Type);
             fields.Add(WriteField(member, fieldType));
         }
 
@@ -80,7 +80,7 @@ internal sealed class AvroTypeSchema
         var field = new JsonObject { ["name"] = member.Name, ["type"] = fieldType };
         if (member.HasDefault)
         {
-            field["default"] = DefaultOf(member);
+            field["default"] = WriteDefaultValue(member);
         }
 
         if (member.Aliases.Count > 0)
@@ -91,9 +91,9 @@ internal sealed class AvroTypeSchema
         return field;
     }
 
-    private JsonNode Define(string name, Type type, IReadOnlyList<string> aliases, Func<string, JsonObject> write)
+    private JsonNode DefineOrReferenceNamedType(string name, Type type, IReadOnlyList<string> aliases, Func<string, JsonObject> write)
     {
-        if (_named.TryGetValue(name, out var definedType))
+        if (_definedTypes.TryGetValue(name, out var definedType))
         {
             if (definedType != type)
             {
@@ -104,7 +104,7 @@ internal sealed class AvroTypeSchema
             return name;
         }
 
-        _named[name] = type;
+        _definedTypes[name] = type;
         var json = write(name);
         if (aliases.Count > 0)
         {
@@ -114,7 +114,7 @@ internal sealed class AvroTypeSchema
         return json;
     }
 
-    private static JsonNode? DefaultOf(ClrMember member) => member.Default switch
+    private static JsonNode? WriteDefaultValue(ClrMember member) => member.Default switch
     {
         null => null,
         bool value => JsonValue.Create(value),
@@ -122,7 +122,7 @@ internal sealed class AvroTypeSchema
         double value => JsonValue.Create(value),
         float value => JsonValue.Create(value),
         var value when member.Type.Kind == ClrKind.Enum =>
-            JsonValue.Create(SymbolsOf(member.Type.Type).First(symbol => symbol.Value.Equals(value)).Name),
+            JsonValue.Create(GetEnumSymbols(member.Type.Type).First(symbol => symbol.Value.Equals(value)).Name),
         var value => JsonValue.Create(Convert.ToInt64(value, CultureInfo.InvariantCulture)),
     };
 }

@@ -20,18 +20,18 @@ internal sealed class AvroWriterCompiler
     private Delegate Compile(AvroType schema, ClrType type, string place)
     {
         var value = Expression.Parameter(type.Declared, "value");
-        return Expression.Lambda(typeof(AvroWrite<>).MakeGenericType(type.Declared), Write(schema, type, value, place), value, _data).Compile();
+        return Expression.Lambda(typeof(AvroWrite<>).MakeGenericType(type.Declared), BuildValueWrite(schema, type, value, place), value, _data).Compile();
     }
 
     /// <param name="value">An expression of the declared type. It is evaluated more than once.</param>
     /// <param name="place">The name of the value in error messages.</param>
-    private Expression Write(AvroType schema, ClrType type, Expression value, string place)
+    private Expression BuildValueWrite(AvroType schema, ClrType type, Expression value, string place)
     {
         var branches = schema.Kind == AvroKind.Union ? schema.Parts : [schema];
         var nullBranch = branches.ToList().FindIndex(branch => branch.Kind == AvroKind.Null);
         Expression? write = null;
         var problem = "";
-        foreach (var i in Enumerable.Range(0, branches.Count).OrderBy(i => RankOf(branches[i], type.Type)))
+        foreach (var i in Enumerable.Range(0, branches.Count).OrderBy(i => RankUnionBranch(branches[i], type.Type)))
         {
             if (i == nullBranch)
             {
@@ -40,10 +40,10 @@ internal sealed class AvroWriterCompiler
 
             try
             {
-                write = WriteValue(branches[i], type, UnwrapNullable(value, type), place);
+                write = BuildNonNullWrite(branches[i], type, UnwrapNullable(value, type), place);
                 if (schema.Kind == AvroKind.Union)
                 {
-                    write = Expression.Block(Call(nameof(AvroEncoder.WriteBranch), Expression.Constant(i)), write);
+                    write = Expression.Block(CallEncoder(nameof(AvroEncoder.WriteBranch), Expression.Constant(i)), write);
                 }
 
                 break;
@@ -76,14 +76,14 @@ internal sealed class AvroWriterCompiler
     {
         if (nullBranch < 0 || schema.Kind != AvroKind.Union)
         {
-            return Values(nameof(CompiledAvroHelpers.ThrowNull), Expression.Constant(place));
+            return CallHelper(nameof(CompiledAvroHelpers.ThrowNull), Expression.Constant(place));
         }
 
-        return Call(nameof(AvroEncoder.WriteBranch), Expression.Constant(nullBranch));
+        return CallEncoder(nameof(AvroEncoder.WriteBranch), Expression.Constant(nullBranch));
     }
 
     /// <summary>Ranks the union branches for a .NET type. Branches that keep the value unchanged come first.</summary>
-    private static int RankOf(AvroType branch, Type type) => branch.Kind switch
+    private static int RankUnionBranch(AvroType branch, Type type) => branch.Kind switch
     {
         AvroKind.Record or AvroKind.Enum => RankBranchByName(branch, type),
         AvroKind.Fixed => 1,
@@ -99,31 +99,31 @@ internal sealed class AvroWriterCompiler
     /// </summary>
     private static int RankBranchByName(AvroType branch, Type type)
     {
-        var fullName = ClrTypes.NameOf(type);
+        var fullName = ClrTypes.GetAvroName(type);
         if (branch.Name!.Full == fullName)
         {
             return 0;
         }
 
-        return branch.Name.Name == ShortNameOf(fullName) ? 1 : 2;
+        return branch.Name.Name == RemoveNamespace(fullName) ? 1 : 2;
     }
 
-    private static string ShortNameOf(string name) => name[(name.LastIndexOf('.') + 1)..];
+    private static string RemoveNamespace(string name) => name[(name.LastIndexOf('.') + 1)..];
 
     /// <param name="value">Not null.</param>
-    private Expression WriteValue(AvroType schema, ClrType type, Expression value, string place) => (schema.Kind, type.Kind) switch
+    private Expression BuildNonNullWrite(AvroType schema, ClrType type, Expression value, string place) => (schema.Kind, type.Kind) switch
     {
-        (AvroKind.Record, ClrKind.Record) => WriteRecord(schema, type.Type, value),
-        (AvroKind.Array, ClrKind.List) => WriteItems(nameof(CompiledAvroHelpers.WriteList), schema, type.Item!, value, place),
-        (AvroKind.Map, ClrKind.Map) => WriteItems(nameof(CompiledAvroHelpers.WriteMap), schema, type.Item!, value, place),
-        (AvroKind.Enum, ClrKind.Enum) => WriteSymbol(schema, type.Type, value, place),
+        (AvroKind.Record, ClrKind.Record) => BuildRecordWrite(schema, type.Type, value),
+        (AvroKind.Array, ClrKind.List) => BuildCollectionWrite(nameof(CompiledAvroHelpers.WriteList), schema, type.Item!, value, place),
+        (AvroKind.Map, ClrKind.Map) => BuildCollectionWrite(nameof(CompiledAvroHelpers.WriteMap), schema, type.Item!, value, place),
+        (AvroKind.Enum, ClrKind.Enum) => BuildEnumWrite(schema, type.Type, value, place),
         (AvroKind.Enum, ClrKind.Value) when type.Type == typeof(string) =>
-            Values(nameof(CompiledAvroHelpers.WriteSymbol), value, Expression.Constant(schema), _data),
-        (_, ClrKind.Value or ClrKind.Enum) => WritePrimitive(schema, type, value) ?? throw Mismatch(schema, type, place),
-        _ => throw Mismatch(schema, type, place),
+            CallHelper(nameof(CompiledAvroHelpers.WriteSymbol), value, Expression.Constant(schema), _data),
+        (_, ClrKind.Value or ClrKind.Enum) => BuildPrimitiveWrite(schema, type, value) ?? throw CreateMismatchError(schema, type, place),
+        _ => throw CreateMismatchError(schema, type, place),
     };
 
-    private MethodCallExpression WriteRecord(AvroType schema, Type type, Expression value)
+    private MethodCallExpression BuildRecordWrite(AvroType schema, Type type, Expression value)
     {
         if (_mismatches.TryGetValue((schema, type), out var mismatch))
         {
@@ -133,7 +133,7 @@ internal sealed class AvroWriterCompiler
         if (!_records.TryGetValue((schema, type), out var writer))
         {
             CompiledAvroHelpers.CheckDepth();
-            var record = ClrTypes.RecordOf(type);
+            var record = ClrTypes.GetRecord(type);
             // Register the writer before its members are compiled, because the type may be recursive.
             writer = Activator.CreateInstance(typeof(AvroRecordWriter<>).MakeGenericType(type))!;
             _records[(schema, type)] = writer;
@@ -146,7 +146,7 @@ internal sealed class AvroWriterCompiler
             {
                 // A member that compiled successfully may already refer to this writer, so the writer needs a body that fails.
                 _mismatches[(schema, type)] = e.Message;
-                body.SetValue(writer, Compile(type, Expression.Parameter(type, "value"), [], [Fail(e.Message)]));
+                body.SetValue(writer, Compile(type, Expression.Parameter(type, "value"), [], [BuildFailure(e.Message)]));
                 throw;
             }
         }
@@ -161,23 +161,23 @@ internal sealed class AvroWriterCompiler
         var steps = new List<Expression>();
         if (schema.Fields.Count == 0)
         {
-            steps.Add(Call(nameof(AvroEncoder.WriteNull)));
+            steps.Add(CallEncoder(nameof(AvroEncoder.WriteNull)));
         }
 
         foreach (var field in schema.Fields)
         {
-            if (record.Find(field.Name, field.Aliases) is { } member)
+            if (record.FindMember(field.Name, field.Aliases) is { } member)
             {
                 // Read the property only once, because it may be computed.
                 var variable = Expression.Variable(member.Type.Declared, member.Name);
                 variables.Add(variable);
                 steps.Add(Expression.Assign(variable, Expression.Property(value, member.Property)));
-                steps.Add(Write(field.Type, member.Type, variable, $"{record.Type.Name}.{member.Property.Name}"));
+                steps.Add(BuildValueWrite(field.Type, member.Type, variable, $"{record.Type.Name}.{member.Property.Name}"));
             }
             else if (field.Default is not null)
             {
                 var encodedDefault = Expression.Constant(field.DefaultData);
-                steps.Add(Values(nameof(CompiledAvroHelpers.WriteEncoded), encodedDefault, _data));
+                steps.Add(CallHelper(nameof(CompiledAvroHelpers.WriteEncoded), encodedDefault, _data));
             }
             else
             {
@@ -192,22 +192,22 @@ internal sealed class AvroWriterCompiler
     private Delegate Compile(Type type, ParameterExpression value, List<ParameterExpression> variables, List<Expression> steps) =>
         Expression.Lambda(typeof(AvroWrite<>).MakeGenericType(type), Expression.Block(typeof(void), variables, steps), value, _data).Compile();
 
-    private MethodCallExpression WriteItems(string method, AvroType schema, ClrType item, Expression value, string place) =>
+    private MethodCallExpression BuildCollectionWrite(string method, AvroType schema, ClrType item, Expression value, string place) =>
         Expression.Call(
             typeof(CompiledAvroHelpers), method, [item.Declared],
             value, Expression.Constant(Compile(schema.Parts[0], item, $"An item of {place}")), _data);
 
-    private MethodCallExpression WriteSymbol(AvroType schema, Type type, Expression value, string place)
+    private MethodCallExpression BuildEnumWrite(AvroType schema, Type type, Expression value, string place)
     {
         var cases = new List<SwitchCase>();
-        foreach (var symbol in AvroTypeSchema.SymbolsOf(type).DistinctBy(symbol => symbol.Value))
+        foreach (var symbol in AvroTypeSchema.GetEnumSymbols(type).DistinctBy(symbol => symbol.Value))
         {
             var index = BuildSymbolIndex(schema, symbol.Name);
             cases.Add(Expression.SwitchCase(index, Expression.Constant(symbol.Value, type)));
         }
 
-        var defaultCase = Fail($"{place} has a value that {type.Name} does not name.");
-        return Call(nameof(AvroEncoder.WriteLong), Expression.Switch(value, defaultCase, cases.ToArray()));
+        var defaultCase = BuildFailure($"{place} has a value that {type.Name} does not name.");
+        return CallEncoder(nameof(AvroEncoder.WriteLong), Expression.Switch(value, defaultCase, cases.ToArray()));
     }
 
     private static Expression BuildSymbolIndex(AvroType schema, string symbol)
@@ -218,11 +218,11 @@ internal sealed class AvroWriterCompiler
             return Expression.Constant((long)index);
         }
 
-        return Fail($"The schema's enum '{schema.BranchName}' has no symbol '{symbol}'.");
+        return BuildFailure($"The schema's enum '{schema.BranchName}' has no symbol '{symbol}'.");
     }
 
     /// <returns>Null if the .NET type cannot be converted to this Avro type.</returns>
-    private Expression? WritePrimitive(AvroType schema, ClrType type, Expression value)
+    private Expression? BuildPrimitiveWrite(AvroType schema, ClrType type, Expression value)
     {
         var source = type.Type;
         if (source == typeof(decimal))
@@ -237,18 +237,18 @@ internal sealed class AvroWriterCompiler
 
         if (source == typeof(DateOnly))
         {
-            return AvroLogical.IsDate(schema) ? WriteLong(Values(nameof(CompiledAvroHelpers.DaysOf), value)) : null;
+            return AvroLogical.IsDate(schema) ? BuildLongWrite(CallHelper(nameof(CompiledAvroHelpers.ToEpochDays), value)) : null;
         }
 
         var isTimeOfDay = source == typeof(TimeOnly) || source == typeof(TimeSpan);
         if (isTimeOfDay || source == typeof(DateTime) || source == typeof(DateTimeOffset))
         {
-            if (AvroLogical.UnitOf(schema, isTimeOfDay) is not { } unit)
+            if (AvroLogical.GetTicksPerUnit(schema, isTimeOfDay) is not { } unit)
             {
                 return null;
             }
 
-            return WriteLong(Values(nameof(CompiledAvroHelpers.UnitsOf), value, Expression.Constant(unit)));
+            return BuildLongWrite(CallHelper(nameof(CompiledAvroHelpers.UnitsOf), value, Expression.Constant(unit)));
         }
 
         var isFloatingPoint = source == typeof(float) || source == typeof(double);
@@ -256,24 +256,24 @@ internal sealed class AvroWriterCompiler
         var isInteger = source.IsEnum || isIntegerPrimitive;
         return schema.Kind switch
         {
-            AvroKind.Boolean when source == typeof(bool) => Call(nameof(AvroEncoder.WriteBoolean), value),
-            AvroKind.Long when isInteger => WriteLong(value),
-            AvroKind.Int when source == typeof(int) => WriteLong(value),
-            AvroKind.Int when isInteger => WriteLong(Expression.ConvertChecked(value, typeof(int))),
-            AvroKind.Float when source == typeof(float) || isInteger => Call(nameof(AvroEncoder.WriteFloat), Expression.Convert(value, typeof(float))),
+            AvroKind.Boolean when source == typeof(bool) => CallEncoder(nameof(AvroEncoder.WriteBoolean), value),
+            AvroKind.Long when isInteger => BuildLongWrite(value),
+            AvroKind.Int when source == typeof(int) => BuildLongWrite(value),
+            AvroKind.Int when isInteger => BuildLongWrite(Expression.ConvertChecked(value, typeof(int))),
+            AvroKind.Float when source == typeof(float) || isInteger => CallEncoder(nameof(AvroEncoder.WriteFloat), Expression.Convert(value, typeof(float))),
             AvroKind.Double when isFloatingPoint || isInteger =>
-                Call(nameof(AvroEncoder.WriteDouble), Expression.Convert(value, typeof(double))),
-            AvroKind.String when source == typeof(string) => Values(nameof(CompiledAvroHelpers.WriteString), value, _data),
-            AvroKind.Bytes when source == typeof(byte[]) => Values(nameof(CompiledAvroHelpers.WriteBytes), value, _data),
+                CallEncoder(nameof(AvroEncoder.WriteDouble), Expression.Convert(value, typeof(double))),
+            AvroKind.String when source == typeof(string) => CallHelper(nameof(CompiledAvroHelpers.WriteString), value, _data),
+            AvroKind.Bytes when source == typeof(byte[]) => CallHelper(nameof(CompiledAvroHelpers.WriteBytes), value, _data),
             AvroKind.Fixed when source == typeof(byte[]) =>
-                Values(nameof(CompiledAvroHelpers.WriteFixed), value, Expression.Constant(schema.Size), _data),
+                CallHelper(nameof(CompiledAvroHelpers.WriteFixed), value, Expression.Constant(schema.Size), _data),
             _ => null,
         };
     }
 
     private MethodCallExpression? BuildDecimalWrite(AvroType schema, Expression value)
     {
-        if (AvroLogical.DigitsOf(schema) is not { } digits)
+        if (AvroLogical.GetPrecisionAndScale(schema) is not { } digits)
         {
             return null;
         }
@@ -282,13 +282,13 @@ internal sealed class AvroWriterCompiler
         var scale = Expression.Constant(digits.Scale);
         if (schema.Kind == AvroKind.Bytes)
         {
-            var bytes = Values(nameof(CompiledAvroHelpers.BytesOf), value, precision, scale);
-            return Values(nameof(CompiledAvroHelpers.WriteBytes), bytes, _data);
+            var bytes = CallHelper(nameof(CompiledAvroHelpers.BytesOf), value, precision, scale);
+            return CallHelper(nameof(CompiledAvroHelpers.WriteBytes), bytes, _data);
         }
 
         var size = Expression.Constant(schema.Size);
-        var fixedBytes = Values(nameof(CompiledAvroHelpers.BytesOf), value, precision, scale, size);
-        return Values(nameof(CompiledAvroHelpers.WriteEncoded), fixedBytes, _data);
+        var fixedBytes = CallHelper(nameof(CompiledAvroHelpers.BytesOf), value, precision, scale, size);
+        return CallHelper(nameof(CompiledAvroHelpers.WriteEncoded), fixedBytes, _data);
     }
 
     private MethodCallExpression? BuildGuidWrite(AvroType schema, Expression value)
@@ -300,26 +300,26 @@ internal sealed class AvroWriterCompiler
 
         if (schema.Kind == AvroKind.String)
         {
-            var text = Values(nameof(CompiledAvroHelpers.TextOf), value);
-            return Values(nameof(CompiledAvroHelpers.WriteString), text, _data);
+            var text = CallHelper(nameof(CompiledAvroHelpers.TextOf), value);
+            return CallHelper(nameof(CompiledAvroHelpers.WriteString), text, _data);
         }
 
-        var bytes = Values(nameof(CompiledAvroHelpers.BytesOf), value);
-        return Values(nameof(CompiledAvroHelpers.WriteEncoded), bytes, _data);
+        var bytes = CallHelper(nameof(CompiledAvroHelpers.BytesOf), value);
+        return CallHelper(nameof(CompiledAvroHelpers.WriteEncoded), bytes, _data);
     }
 
-    private MethodCallExpression WriteLong(Expression value) => Call(nameof(AvroEncoder.WriteLong), Expression.Convert(value, typeof(long)));
+    private MethodCallExpression BuildLongWrite(Expression value) => CallEncoder(nameof(AvroEncoder.WriteLong), Expression.Convert(value, typeof(long)));
 
-    private MethodCallExpression Call(string method, params Expression[] arguments) =>
+    private MethodCallExpression CallEncoder(string method, params Expression[] arguments) =>
         Expression.Call(_data, typeof(AvroEncoder).GetMethod(method, BindingFlags.Public | BindingFlags.Instance)!, arguments);
 
-    private static MethodCallExpression Values(string method, params Expression[] arguments) =>
+    private static MethodCallExpression CallHelper(string method, params Expression[] arguments) =>
         Expression.Call(typeof(CompiledAvroHelpers), method, null, arguments);
 
-    private static MethodCallExpression Fail(string problem) =>
+    private static MethodCallExpression BuildFailure(string problem) =>
         Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.Fail), [typeof(long)], Expression.Constant(problem));
 
-    private static InvalidSchemaException Mismatch(AvroType schema, ClrType type, string place)
+    private static InvalidSchemaException CreateMismatchError(AvroType schema, ClrType type, string place)
     {
         var suffix = schema.Properties.GetValueOrDefault("logicalType") is { } logical ? $" ({logical.Text})" : "";
         return new($"{place} is of the type {type}, and the schema has '{schema.BranchName}'{suffix} there.");

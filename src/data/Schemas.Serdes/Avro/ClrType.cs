@@ -40,7 +40,7 @@ internal sealed record ClrRecord(
     /// <summary>
     /// Finds the member for a schema field: by name, then by alias, then ignoring case, because other languages start field names in lower case.
     /// </summary>
-    public ClrMember? Find(string field, IReadOnlyList<string> fieldAliases) =>
+    public ClrMember? FindMember(string field, IReadOnlyList<string> fieldAliases) =>
         Members.FirstOrDefault(member => member.Name == field)
         ?? Members.FirstOrDefault(member => member.Aliases.Contains(field))
         ?? Members.FirstOrDefault(member => fieldAliases.Contains(member.Name))

@@ -10,7 +10,7 @@ namespace Milena.Schemas.Serdes;
 /// <summary>Maps .NET types to Avro by reflection.</summary>
 internal static class ClrTypes
 {
-    private static readonly HashSet<Type> Values =
+    private static readonly HashSet<Type> ScalarTypes =
     [
         typeof(bool), typeof(byte), typeof(sbyte), typeof(short), typeof(ushort), typeof(int), typeof(uint), typeof(long),
         typeof(float), typeof(double),
@@ -21,14 +21,14 @@ internal static class ClrTypes
     private static readonly ConcurrentDictionary<Type, ClrRecord> Records = new();
 
     /// <exception cref="NotSupportedException">The type has no Avro equivalent.</exception>
-    public static ClrType Of(Type type) => Of(type, nullability: null, isNullable: Nullable.GetUnderlyingType(type) is not null);
+    public static ClrType MapType(Type type) => MapType(type, nullability: null, isNullable: Nullable.GetUnderlyingType(type) is not null);
 
     /// <exception cref="NotSupportedException">A member of the type has no Avro equivalent.</exception>
-    public static ClrRecord RecordOf(Type type) => Records.GetOrAdd(type, ReadRecord);
+    public static ClrRecord GetRecord(Type type) => Records.GetOrAdd(type, ReadRecord);
 
     /// <summary>The schema in the type's <see cref="AvroSchemaAttribute"/>; null if it has none.</summary>
     /// <exception cref="InvalidSchemaException">The attribute's text is no schema.</exception>
-    public static AvroSchema? DeclaredSchemaOf(Type type)
+    public static AvroSchema? FindDeclaredSchema(Type type)
     {
         if (type.GetCustomAttribute<AvroSchemaAttribute>() is not { } attribute)
         {
@@ -57,10 +57,10 @@ internal static class ClrTypes
     }
 
     /// <param name="nullability">The nullability of the member that has this type; null if unknown.</param>
-    private static ClrType Of(Type type, NullabilityInfo? nullability, bool isNullable)
+    private static ClrType MapType(Type type, NullabilityInfo? nullability, bool isNullable)
     {
         type = Nullable.GetUnderlyingType(type) ?? type;
-        if (Values.Contains(type))
+        if (ScalarTypes.Contains(type))
         {
             return new ClrType(type, isNullable, ClrKind.Value);
         }
@@ -74,7 +74,7 @@ internal static class ClrTypes
 
         if (type.IsArray && type.GetArrayRank() == 1)
         {
-            return new ClrType(type, isNullable, ClrKind.List, Part(type.GetElementType()!, nullability?.ElementType));
+            return new ClrType(type, isNullable, ClrKind.List, MapItemType(type.GetElementType()!, nullability?.ElementType));
         }
 
         if (type.IsGenericType)
@@ -82,12 +82,12 @@ internal static class ClrTypes
             var arguments = type.GetGenericArguments();
             if (arguments.Length == 1 && IsListOrSet(type, arguments[0]))
             {
-                return new ClrType(type, isNullable, ClrKind.List, Part(arguments[0], nullability?.GenericTypeArguments[0]));
+                return new ClrType(type, isNullable, ClrKind.List, MapItemType(arguments[0], nullability?.GenericTypeArguments[0]));
             }
 
             if (arguments.Length == 2 && arguments[0] == typeof(string) && type.IsAssignableFrom(typeof(Dictionary<,>).MakeGenericType(arguments)))
             {
-                return new ClrType(type, isNullable, ClrKind.Map, Part(arguments[1], nullability?.GenericTypeArguments[1]));
+                return new ClrType(type, isNullable, ClrKind.Map, MapItemType(arguments[1], nullability?.GenericTypeArguments[1]));
             }
         }
 
@@ -113,10 +113,10 @@ internal static class ClrTypes
         return !hasUnknownMembers && !hasNoDataMembers && !isCollection;
     }
 
-    private static ClrType Part(Type type, NullabilityInfo? nullability)
+    private static ClrType MapItemType(Type type, NullabilityInfo? nullability)
     {
         var isNullable = nullability is null ? Nullable.GetUnderlyingType(type) is not null : IsNullable(nullability);
-        return Of(type, nullability, isNullable);
+        return MapType(type, nullability, isNullable);
     }
 
     /// <remarks>In code that was compiled without nullable reference types, every reference counts as nullable.</remarks>
@@ -135,7 +135,7 @@ internal static class ClrTypes
         // Properties of base classes come first, so that a derived class adds its fields at the end.
         var properties = type.GetProperties(BindingFlags.Public | BindingFlags.Instance)
             .Where(IsSerializableProperty)
-            .OrderBy(property => DepthOf(property.DeclaringType!))
+            .OrderBy(property => GetInheritanceDepth(property.DeclaringType!))
             .ThenBy(property => property.MetadataToken)
             .ToList();
         var constructor = ChooseConstructor(type, properties);
@@ -150,7 +150,7 @@ internal static class ClrTypes
         var members = new List<ClrMember>();
         foreach (var property in properties)
         {
-            var parameter = parameters.FirstOrDefault(candidate => PropertyOf(candidate, properties) == property);
+            var parameter = parameters.FirstOrDefault(candidate => FindMatchingProperty(candidate, properties) == property);
             // A property that cannot be set is computed from others, so it does not become a field.
             if (parameter is not null || property.SetMethod is { IsPublic: true })
             {
@@ -159,7 +159,7 @@ internal static class ClrTypes
         }
 
         CheckKeepsData(type, members.Count);
-        return new ClrRecord(type, NameOf(type), type.GetCustomAttribute<AvroAliasAttribute>()?.Names ?? [], constructor, members);
+        return new ClrRecord(type, GetAvroName(type), type.GetCustomAttribute<AvroAliasAttribute>()?.Names ?? [], constructor, members);
     }
 
     private static bool IsSerializableProperty(PropertyInfo property) =>
@@ -170,7 +170,7 @@ internal static class ClrTypes
     /// <summary>The parameterless constructor, or else the longest one whose parameters all match properties.</summary>
     private static ConstructorInfo? ChooseConstructor(Type type, List<PropertyInfo> properties)
     {
-        var constructors = type.GetConstructors().Where(constructor => !IsCopying(constructor, type)).ToList();
+        var constructors = type.GetConstructors().Where(constructor => !IsCopyConstructor(constructor, type)).ToList();
         var parameterless = constructors.FirstOrDefault(constructor => constructor.GetParameters().Length == 0);
         if (parameterless is not null)
         {
@@ -181,14 +181,14 @@ internal static class ClrTypes
             .OrderByDescending(constructor => constructor.GetParameters().Length)
             .FirstOrDefault(constructor => Array.TrueForAll(constructor.GetParameters(), HasMatchingProperty));
 
-        bool HasMatchingProperty(ParameterInfo parameter) => PropertyOf(parameter, properties) is not null;
+        bool HasMatchingProperty(ParameterInfo parameter) => FindMatchingProperty(parameter, properties) is not null;
     }
 
     private static ClrMember ReadMember(PropertyInfo property, ParameterInfo? parameter, NullabilityInfoContext nullability)
     {
         var state = nullability.Create(property);
-        var type = Of(property.PropertyType, state, IsNullable(state));
-        if (Find<AvroDecimalAttribute>(property, parameter) is { } digits)
+        var type = MapType(property.PropertyType, state, IsNullable(state));
+        if (FindAttribute<AvroDecimalAttribute>(property, parameter) is { } digits)
         {
             type = type with { Precision = digits.Precision, Scale = digits.Scale };
         }
@@ -198,18 +198,18 @@ internal static class ClrTypes
         var hasDefault = type.IsNullable;
         if (value is not null)
         {
-            hasDefault = TryConvert(ref value, type.Type);
+            hasDefault = TryConvertDefault(ref value, type.Type);
         }
 
         return new ClrMember(
-            Find<AvroNameAttribute>(property, parameter)?.Name ?? property.Name,
-            Find<AvroAliasAttribute>(property, parameter)?.Names ?? [],
+            FindAttribute<AvroNameAttribute>(property, parameter)?.Name ?? property.Name,
+            FindAttribute<AvroAliasAttribute>(property, parameter)?.Names ?? [],
             property, type, parameter, hasDefault, value);
     }
 
     private static object? FindDeclaredDefault(PropertyInfo property, ParameterInfo? parameter)
     {
-        if (Find<DefaultValueAttribute>(property, parameter) is { } attribute)
+        if (FindAttribute<DefaultValueAttribute>(property, parameter) is { } attribute)
         {
             return attribute.Value;
         }
@@ -219,7 +219,7 @@ internal static class ClrTypes
 
     /// <summary>Converts a default value to the member's type. For example, an attribute may give an int for a double.</summary>
     /// <returns>False if a schema cannot express the default.</returns>
-    private static bool TryConvert(ref object value, Type type)
+    private static bool TryConvertDefault(ref object value, Type type)
     {
         if (type.IsEnum)
         {
@@ -235,13 +235,13 @@ internal static class ClrTypes
     }
 
     /// <summary>Finds an attribute on a property or on its constructor parameter, where positional records have it.</summary>
-    private static T? Find<T>(PropertyInfo property, ParameterInfo? parameter)
+    private static T? FindAttribute<T>(PropertyInfo property, ParameterInfo? parameter)
         where T : Attribute => property.GetCustomAttribute<T>() ?? parameter?.GetCustomAttribute<T>();
 
     /// <summary>
     /// A type's full Avro name. The name of a generic type includes its arguments: <c>Page&lt;User&gt;</c> becomes <c>PageOfUser</c>.
     /// </summary>
-    public static string NameOf(Type type)
+    public static string GetAvroName(Type type)
     {
         if (type.GetCustomAttribute<AvroNameAttribute>() is { } attribute)
         {
@@ -260,16 +260,16 @@ internal static class ClrTypes
 
     private static string GetTypeArgumentName(Type argument)
     {
-        var shortName = NameOf(argument).Split('.')[^1];
+        var shortName = GetAvroName(argument).Split('.')[^1];
         return shortName.Replace("[]", "Array", StringComparison.Ordinal);
     }
 
-    private static PropertyInfo? PropertyOf(ParameterInfo parameter, List<PropertyInfo> properties) =>
+    private static PropertyInfo? FindMatchingProperty(ParameterInfo parameter, List<PropertyInfo> properties) =>
         properties.Find(property =>
             property.Name.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase) && property.PropertyType == parameter.ParameterType);
 
-    private static bool IsCopying(ConstructorInfo constructor, Type type) =>
+    private static bool IsCopyConstructor(ConstructorInfo constructor, Type type) =>
         constructor.GetParameters() is [var parameter] && parameter.ParameterType == type;
 
-    private static int DepthOf(Type type) => type.BaseType is { } baseType ? DepthOf(baseType) + 1 : 0;
+    private static int GetInheritanceDepth(Type type) => type.BaseType is { } baseType ? GetInheritanceDepth(baseType) + 1 : 0;
 }

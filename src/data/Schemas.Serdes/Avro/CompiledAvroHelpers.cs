@@ -11,7 +11,7 @@ internal delegate void AvroWrite<in T>(T value, ref AvroEncoder data);
 /// <summary>Methods that the compiled readers and writers call.</summary>
 internal static class CompiledAvroHelpers
 {
-    private const int MaxItemsAtOnce = 1000;
+    private const int MaxPreallocatedItems = 1000;
     private const int MaxDecimalBytes = 1000;
 
     /// <summary>The most digits after the point that a <see cref="decimal"/> holds.</summary>
@@ -64,7 +64,7 @@ internal static class CompiledAvroHelpers
         for (var count = data.ReadBlock(); count > 0; count = data.ReadBlock())
         {
             // The count comes from the data and may be false, so allocate only a limited number of items in advance.
-            items.EnsureCapacity(items.Count + Math.Min(count, MaxItemsAtOnce));
+            items.EnsureCapacity(items.Count + Math.Min(count, MaxPreallocatedItems));
             for (var i = 0; i < count; i++)
             {
                 items.Add(read(ref data));
@@ -177,7 +177,7 @@ internal static class CompiledAvroHelpers
     /// <param name="unit">The unit in ticks; less than one for nanoseconds.</param>
     /// <param name="epochTicks">The ticks that the value 0 stands for.</param>
     /// <param name="rangeDescription">The range of the .NET type, for the error message.</param>
-    private static long TicksOf(long value, double unit, long epochTicks, long min, long max, string rangeDescription)
+    private static long ToTicksInRange(long value, double unit, long epochTicks, long min, long max, string rangeDescription)
     {
         var ticksSinceEpoch = unit < 1 ? value / TimeSpan.NanosecondsPerTick : (Int128)value * (long)unit;
         var ticks = ticksSinceEpoch + epochTicks;
@@ -201,10 +201,10 @@ internal static class CompiledAvroHelpers
         return (long)Math.Floor((decimal)ticks / (long)unit);
     }
 
-    public static DateTime TimeOf(long value, double unit) =>
-        new(TicksOf(value, unit, DateTime.UnixEpoch.Ticks, 0, DateTime.MaxValue.Ticks, "a time of the years 1 to 9999"), DateTimeKind.Utc);
+    public static DateTime ToDateTime(long value, double unit) =>
+        new(ToTicksInRange(value, unit, DateTime.UnixEpoch.Ticks, 0, DateTime.MaxValue.Ticks, "a time of the years 1 to 9999"), DateTimeKind.Utc);
 
-    public static DateTimeOffset OffsetTimeOf(long value, double unit) => new(TimeOf(value, unit));
+    public static DateTimeOffset ToDateTimeOffset(long value, double unit) => new(ToDateTime(value, unit));
 
     /// <remarks>A time of unspecified kind counts as UTC, so that the data does not depend on the machine's time zone.</remarks>
     public static long UnitsOf(DateTime time, double unit)
@@ -215,15 +215,15 @@ internal static class CompiledAvroHelpers
 
     public static long UnitsOf(DateTimeOffset time, double unit) => UnitsOf(time.UtcTicks - DateTime.UnixEpoch.Ticks, unit);
 
-    public static DateOnly DateOf(int days) => DateOnly.FromDateTime(TimeOf(days, TimeSpan.TicksPerDay));
+    public static DateOnly ToDateOnly(int days) => DateOnly.FromDateTime(ToDateTime(days, TimeSpan.TicksPerDay));
 
-    public static int DaysOf(DateOnly date) => date.DayNumber - DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber;
+    public static int ToEpochDays(DateOnly date) => date.DayNumber - DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber;
 
-    public static TimeOnly TimeOfDayOf(long value, double unit) => new(TicksOf(value, unit, 0, 0, TimeOnly.MaxValue.Ticks, "a time before 24:00"));
+    public static TimeOnly ToTimeOnly(long value, double unit) => new(ToTicksInRange(value, unit, 0, 0, TimeOnly.MaxValue.Ticks, "a time before 24:00"));
 
     public static long UnitsOf(TimeOnly time, double unit) => UnitsOf(time.Ticks, unit);
 
-    public static TimeSpan SpanOf(long value, double unit) => new(TicksOf(value, unit, 0, long.MinValue, long.MaxValue, "a duration"));
+    public static TimeSpan ToTimeSpan(long value, double unit) => new(ToTicksInRange(value, unit, 0, long.MinValue, long.MaxValue, "a duration"));
 
     public static long UnitsOf(TimeSpan time, double unit)
     {
@@ -237,7 +237,7 @@ internal static class CompiledAvroHelpers
     }
 
     /// <param name="keepsZeros">Whether the result has the schema's scale, if a decimal can hold that many digits.</param>
-    public static decimal DecimalOf(byte[] bytes, int scale, bool keepsZeros)
+    public static decimal ToDecimal(byte[] bytes, int scale, bool keepsZeros)
     {
         if (bytes.Length > MaxDecimalBytes)
         {

@@ -3,15 +3,15 @@ namespace Milena.Schemas.Serdes;
 /// <summary>Avro for plain .NET types.</summary>
 internal sealed class PlainAvro<T> : DataFormat<T>
 {
-    private readonly ClrType _type = ClrTypes.Of(typeof(T));
+    private readonly ClrType _type = ClrTypes.MapType(typeof(T));
     private readonly ValueSchema _schema;
 
     /// <exception cref="NotSupportedException">A part of the type has no Avro equivalent.</exception>
     public PlainAvro(SchemaDefinition? schema)
     {
-        var text = schema?.Text ?? ClrTypes.DeclaredSchemaOf(typeof(T))?.CanonicalText ?? AvroTypeSchema.Of(_type);
-        var recordName = _type.Kind == ClrKind.Record ? ClrTypes.NameOf(_type.Type) : null;
-        _schema = new ValueSchema(new SchemaDefinition(SchemaFormat.Avro, text), recordName).Replaced(schema);
+        var text = schema?.Text ?? ClrTypes.FindDeclaredSchema(typeof(T))?.CanonicalText ?? AvroTypeSchema.Derive(_type);
+        var recordName = _type.Kind == ClrKind.Record ? ClrTypes.GetAvroName(_type.Type) : null;
+        _schema = new ValueSchema(new SchemaDefinition(SchemaFormat.Avro, text), recordName).WithOverride(schema);
     }
 
     public override SchemaFormat Format => SchemaFormat.Avro;

@@ -11,13 +11,13 @@ namespace Milena.Schemas.Serdes;
 internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions options)
 {
     /// <summary>How long a key stays usable after its maximum age, for records that were just prepared.</summary>
-    private static readonly TimeSpan Grace = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan GracePeriod = TimeSpan.FromMinutes(5);
 
     private readonly ConcurrentDictionary<(string Subject, KeyName Name), Entry> _entries = new();
-    private readonly ConcurrentDictionary<(string Subject, KeyName Name), Lazy<Task>> _fetching = new();
+    private readonly ConcurrentDictionary<(string Subject, KeyName Name), Lazy<Task>> _pendingFetches = new();
     private long _sweptAt = options.Time.GetTimestamp();
 
-    public IDataKeys For(string subject) => new Prepared(this, subject);
+    public IDataKeys GetPreparedKeys(string subject) => new Prepared(this, subject);
 
     /// <summary>Fetches the keys that rules need for one record.</summary>
     /// <param name="names">The key of each rule, as in <see cref="DataRules.Keys"/>.</param>
@@ -30,7 +30,7 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
         {
             foreach (var name in names.Where(name => !IsFresh(subject, name!)))
             {
-                await FetchAsync(subject, name!, cancellation).ConfigureAwait(false);
+                await StartOrJoinFetchAsync(subject, name!, cancellation).ConfigureAwait(false);
             }
 
             return;
@@ -51,7 +51,7 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
                 throw new FormatException("The field that names the owner of the key changes each time that the value is serialized.");
             }
 
-            await FetchAsync(subject, missing, cancellation).ConfigureAwait(false);
+            await StartOrJoinFetchAsync(subject, missing, cancellation).ConfigureAwait(false);
         }
     }
 
@@ -59,18 +59,18 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
     private bool IsFresh(string subject, KeyName name) =>
         _entries.TryGetValue((subject, name), out var entry) && !entry.IsAbsent && options.Time.GetElapsedTime(entry.AskedAt) < options.KeyMaxAge;
 
-    private Task FetchAsync(string subject, KeyName name, CancellationToken cancellation)
+    private Task StartOrJoinFetchAsync(string subject, KeyName name, CancellationToken cancellation)
     {
-        var fetch = _fetching.GetOrAdd((subject, name), key => new Lazy<Task>(() => LoadAsync(key.Subject, key.Name)));
+        var fetch = _pendingFetches.GetOrAdd((subject, name), key => new Lazy<Task>(() => FetchAndCacheKeyAsync(key.Subject, key.Name)));
         return fetch.Value.WaitAsync(cancellation);
     }
 
-    private async Task LoadAsync(string subject, KeyName name)
+    private async Task FetchAndCacheKeyAsync(string subject, KeyName name)
     {
         var askedAt = options.Time.GetTimestamp();
         try
         {
-            Sweep(askedAt);
+            EvictExpiredKeys(askedAt);
             var key = await registry.FetchAsync(subject, name).ConfigureAwait(false);
             _entries[(subject, name)] = new Entry(askedAt, key, Problem: null);
         }
@@ -80,28 +80,28 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
         }
         finally
         {
-            _fetching.TryRemove((subject, name), out _);
+            _pendingFetches.TryRemove((subject, name), out _);
         }
     }
 
     /// <summary>Limits the cache to recently used keys. Each person in the data may have a key of their own.</summary>
-    private void Sweep(long now)
+    private void EvictExpiredKeys(long now)
     {
-        if (options.Time.GetElapsedTime(Volatile.Read(ref _sweptAt), now) >= Grace)
+        if (options.Time.GetElapsedTime(Volatile.Read(ref _sweptAt), now) >= GracePeriod)
         {
             Volatile.Write(ref _sweptAt, now);
-            foreach (var entry in _entries.Where(entry => IsGone(entry.Value)))
+            foreach (var entry in _entries.Where(entry => IsPastGracePeriod(entry.Value)))
             {
                 _entries.TryRemove(entry);
             }
         }
     }
 
-    private bool IsGone(Entry entry) => options.Time.GetElapsedTime(entry.AskedAt) - Grace >= options.KeyMaxAge;
+    private bool IsPastGracePeriod(Entry entry) => options.Time.GetElapsedTime(entry.AskedAt) - GracePeriod >= options.KeyMaxAge;
 
-    private DataKey Find(string subject, KeyName name)
+    private DataKey GetCachedKey(string subject, KeyName name)
     {
-        if (!_entries.TryGetValue((subject, name), out var entry) || IsGone(entry))
+        if (!_entries.TryGetValue((subject, name), out var entry) || IsPastGracePeriod(entry))
         {
             throw new InvalidOperationException(
                 "A record with encrypted data has to be prepared right before it is written or read.");
@@ -128,13 +128,13 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
 
     private sealed class Prepared(KeyCache cache, string subject) : IDataKeys
     {
-        public DataKey Find(KeyName name) => cache.Find(subject, name);
+        public DataKey Find(KeyName name) => cache.GetCachedKey(subject, name);
     }
 
     /// <summary>Aborts a run of the rules at the first key that has to be fetched. It reports each key once.</summary>
     private sealed class Probe(KeyCache cache, string subject) : IDataKeys
     {
-        private readonly HashSet<KeyName> _named = [];
+        private readonly HashSet<KeyName> _reportedKeys = [];
         private KeyName? _missing;
 
         public KeyName? FindMissing(Action<IDataKeys> run)
@@ -154,12 +154,12 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
 
         public DataKey Find(KeyName name)
         {
-            if (cache.IsFresh(subject, name) || _named.Contains(name))
+            if (cache.IsFresh(subject, name) || _reportedKeys.Contains(name))
             {
-                return cache.Find(subject, name);
+                return cache.GetCachedKey(subject, name);
             }
 
-            _named.Add(name);
+            _reportedKeys.Add(name);
             _missing = name;
             throw new OperationCanceledException();
         }

@@ -9,7 +9,7 @@ namespace Milena.Schemas.Serdes;
 /// <remarks>A DEK is a data encryption key. A KEK is the key encryption key that protects it.</remarks>
 internal sealed class KeyRegistry(RegistryConnection connection, SchemaRegistryOptions options)
 {
-    private const string Keks = "/dek-registry/v1/keks";
+    private const string KeksPath = "/dek-registry/v1/keks";
     private const int KeyNotFound = 40470;
     private const int FirstVersion = 1;
     private const int LatestVersion = -1;
@@ -54,7 +54,7 @@ internal sealed class KeyRegistry(RegistryConnection connection, SchemaRegistryO
         var isWriting = name.Version is null;
         var kekPath = GetKekPath(name);
         // A soft-deleted key still decrypts, as in Confluent's serializers.
-        var kek = await FindAsync($"{kekPath}?deleted={!isWriting}").ConfigureAwait(false);
+        var kek = await FindKeyAsync($"{kekPath}?deleted={!isWriting}").ConfigureAwait(false);
         if (kek is null && isWriting)
         {
             return await CreateKekAsync(kekPath, name).ConfigureAwait(false);
@@ -84,7 +84,7 @@ internal sealed class KeyRegistry(RegistryConnection connection, SchemaRegistryO
         var dekPath = string.Create(
             CultureInfo.InvariantCulture,
             $"{subjectPath}/versions/{version}?algorithm={name.Algorithm}&deleted={!isWriting}");
-        var dek = await FindAsync(dekPath).ConfigureAwait(false);
+        var dek = await FindKeyAsync(dekPath).ConfigureAwait(false);
         if (!isWriting)
         {
             return dek;
@@ -108,24 +108,24 @@ internal sealed class KeyRegistry(RegistryConnection connection, SchemaRegistryO
             Algorithm = name.Algorithm,
             EncryptedKeyMaterial = material,
         };
-        return await CreateAsync(deksPath, nextDek, dekPath).ConfigureAwait(false);
+        return await CreateOrGetKeyAsync(deksPath, nextDek, dekPath).ConfigureAwait(false);
     }
 
-    private Task<byte[]> GenerateEncryptedDekAsync(KeyBody kek, KeyName name) => CallAsync(
+    private Task<byte[]> GenerateEncryptedDekAsync(KeyBody kek, KeyName name) => CallKeyServiceAsync(
         kek.KmsType,
         (service, timeout) => service.EncryptAsync(kek.KmsKeyId!, DataKey.Generate(name.Algorithm), timeout));
 
-    private Task<byte[]> DecryptDekAsync(KeyBody kek, KeyBody dek) => CallAsync(
+    private Task<byte[]> DecryptDekAsync(KeyBody kek, KeyBody dek) => CallKeyServiceAsync(
         kek.KmsType,
         (service, timeout) => service.DecryptAsync(kek.KmsKeyId!, dek.EncryptedKeyMaterial ?? [], timeout));
 
-    private static string GetKekPath(KeyName name) => $"{Keks}/{Uri.EscapeDataString(name.Kek)}";
+    private static string GetKekPath(KeyName name) => $"{KeksPath}/{Uri.EscapeDataString(name.Kek)}";
 
     private static bool IsPermanentFailure(Exception failure)
     {
         if (failure is RegistryException error)
         {
-            return StatusOf(error) is HttpStatusCode.BadRequest or HttpStatusCode.Forbidden or HttpStatusCode.NotFound
+            return GetHttpStatus(error) is HttpStatusCode.BadRequest or HttpStatusCode.Forbidden or HttpStatusCode.NotFound
                 or HttpStatusCode.RequestUriTooLong or HttpStatusCode.UnprocessableEntity;
         }
 
@@ -133,7 +133,7 @@ internal sealed class KeyRegistry(RegistryConnection connection, SchemaRegistryO
     }
 
     /// <summary>A registry's error code is an HTTP status, optionally followed by two more digits.</summary>
-    private static HttpStatusCode StatusOf(RegistryException error) =>
+    private static HttpStatusCode GetHttpStatus(RegistryException error) =>
         (HttpStatusCode)(error.ErrorCode > 999 ? error.ErrorCode / 100 : error.ErrorCode);
 
     private bool IsExpired(KeyBody dek, KeyName name)
@@ -154,24 +154,24 @@ internal sealed class KeyRegistry(RegistryConnection connection, SchemaRegistryO
             throw new FormatException($"The registry has no key '{name.Kek}', and the rule lacks encrypt.kms.type or encrypt.kms.key.id to create it.");
         }
 
-        return CreateAsync(Keks, new KeyBody { Name = name.Kek, KmsType = name.KmsType, KmsKeyId = name.KmsKeyId }, path);
+        return CreateOrGetKeyAsync(KeksPath, new KeyBody { Name = name.Kek, KmsType = name.KmsType, KmsKeyId = name.KmsKeyId }, path);
     }
 
     /// <param name="path">Where to read the key if another writer has created it first.</param>
-    private async Task<KeyBody> CreateAsync(string collectionPath, KeyBody key, string path)
+    private async Task<KeyBody> CreateOrGetKeyAsync(string collectionPath, KeyBody key, string path)
     {
         try
         {
             return await connection.SendAsync(collectionPath, key, CancellationToken.None).ConfigureAwait(false);
         }
-        catch (RegistryException e) when (StatusOf(e) == HttpStatusCode.Conflict)
+        catch (RegistryException e) when (GetHttpStatus(e) == HttpStatusCode.Conflict)
         {
-            return await FindAsync(path).ConfigureAwait(false)
+            return await FindKeyAsync(path).ConfigureAwait(false)
                 ?? throw new FormatException($"The key '{key.Name ?? key.Subject}' is deleted. Undelete it, or delete it permanently.", e);
         }
     }
 
-    private async Task<KeyBody?> FindAsync(string path)
+    private async Task<KeyBody?> FindKeyAsync(string path)
     {
         try
         {
@@ -183,7 +183,7 @@ internal sealed class KeyRegistry(RegistryConnection connection, SchemaRegistryO
         }
     }
 
-    private async Task<byte[]> CallAsync(string? kmsType, Func<IKeyService, CancellationToken, Task<byte[]>> call)
+    private async Task<byte[]> CallKeyServiceAsync(string? kmsType, Func<IKeyService, CancellationToken, Task<byte[]>> call)
     {
         var service = options.KeyServices.FirstOrDefault(keyService => keyService.KmsType == kmsType) ?? throw new FormatException(
             $"{nameof(SchemaRegistryOptions)}.{nameof(SchemaRegistryOptions.KeyServices)} has no key service of the type '{kmsType}'.");

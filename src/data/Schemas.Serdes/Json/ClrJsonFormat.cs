@@ -8,7 +8,7 @@ namespace Milena.Schemas.Serdes;
 /// <summary>JSON for .NET types, by <c>System.Text.Json</c>.</summary>
 internal sealed class ClrJsonFormat<T> : DataFormat<T>
 {
-    private static readonly JsonSchemaExporterOptions Exporting = new()
+    private static readonly JsonSchemaExporterOptions ExporterOptions = new()
     {
         // The root type has no nullability annotation, and its schema must not allow null.
         TreatNullObliviousAsNonNullable = true,
@@ -23,8 +23,8 @@ internal sealed class ClrJsonFormat<T> : DataFormat<T>
         options ??= JsonSerializerOptions.Default;
         options.MakeReadOnly(populateMissingResolver: true);
         _type = (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));
-        var definition = schema ?? new SchemaDefinition(SchemaFormat.Json, Write(_type.GetJsonSchemaAsNode(Exporting)));
-        _schema = new ValueSchema(definition, typeof(T).Name).Replaced(schema);
+        var definition = schema ?? new SchemaDefinition(SchemaFormat.Json, SerializeWithTitle(_type.GetJsonSchemaAsNode(ExporterOptions)));
+        _schema = new ValueSchema(definition, typeof(T).Name).WithOverride(schema);
     }
 
     public override SchemaFormat Format => SchemaFormat.Json;
@@ -53,11 +53,11 @@ internal sealed class ClrJsonFormat<T> : DataFormat<T>
             ClrTypes.CheckKeepsData(type.Type, type.Properties.Count);
         }
 
-        return Close(node);
+        return ForbidAdditionalProperties(node);
     }
 
     /// <summary>Forbids additional properties in an object. Only then do registries accept a later version that adds a property.</summary>
-    private static JsonNode Close(JsonNode node)
+    private static JsonNode ForbidAdditionalProperties(JsonNode node)
     {
         if (node is not JsonObject schema || !schema.ContainsKey("properties"))
         {
@@ -72,7 +72,7 @@ internal sealed class ClrJsonFormat<T> : DataFormat<T>
         return node;
     }
 
-    private static string Write(JsonNode node)
+    private static string SerializeWithTitle(JsonNode node)
     {
         if (node is JsonObject schema)
         {

@@ -8,7 +8,7 @@ internal sealed class ProtobufMessages<T> : DataFormat<T>
     where T : class, IMessage<T>, new()
 {
     /// <summary>The prefix of the files that are built into every registry, and so are not registered.</summary>
-    private const string KnownFiles = "google/protobuf/";
+    private const string BuiltInFilePrefix = "google/protobuf/";
 
     private readonly MessageParser<T> _parser = new(static () => new T());
     private readonly ValueSchema _schema;
@@ -16,7 +16,7 @@ internal sealed class ProtobufMessages<T> : DataFormat<T>
     public ProtobufMessages(SchemaDefinition? schema)
     {
         var message = new T().Descriptor;
-        _schema = CreateFileSchema(message.File, message, []).Replaced(schema);
+        _schema = CreateFileSchema(message.File, message, []).WithOverride(schema);
     }
 
     public override SchemaFormat Format => SchemaFormat.Protobuf;
@@ -38,7 +38,7 @@ internal sealed class ProtobufMessages<T> : DataFormat<T>
             indexes.Push(enclosing.Index);
         }
 
-        var importsToRegister = file.Dependencies.Where(import => !import.Name.StartsWith(KnownFiles, StringComparison.Ordinal)).ToList();
+        var importsToRegister = file.Dependencies.Where(import => !import.Name.StartsWith(BuiltInFilePrefix, StringComparison.Ordinal)).ToList();
         foreach (var import in importsToRegister.Where(import => !imports.ContainsKey(import.Name)))
         {
             imports[import.Name] = CreateFileSchema(import, message: null, imports);

@@ -12,7 +12,7 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
     private readonly SharedResults<(string Context, int Id), RegisteredSchema> _byId;
     private readonly SharedResults<Guid, RegisteredSchema> _byGuid;
     private readonly SharedResults<(string Subject, int Version), RegisteredSchema> _byVersion;
-    private readonly SharedResults<(string Subject, int Version), RegisteredSchema> _evenDeleted;
+    private readonly SharedResults<(string Subject, int Version), RegisteredSchema> _byVersionIncludingDeleted;
     private readonly SharedResults<(string Subject, int Version), SchemaResponse> _references;
     private readonly SharedResults<string, RegisteredSchema> _latest;
     private readonly SharedResults<(string Subject, string Query), RegisteredSchema> _byMetadata;
@@ -29,7 +29,7 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
         _byId = new(options.Time, revalidateAfter: options.RevalidateAfter);
         _byGuid = new(options.Time);
         _byVersion = new(options.Time, revalidateAfter: options.RevalidateAfter);
-        _evenDeleted = new(options.Time);
+        _byVersionIncludingDeleted = new(options.Time);
         _references = new(options.Time);
         TimeSpan? latestMaxAge = options.RevalidateAfter is null ? options.LatestMaxAge : null;
         _latest = new(options.Time, latestMaxAge, options.RevalidateAfter);
@@ -43,7 +43,7 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
     /// <summary>Gets the schema with an id, and caches it.</summary>
     /// <inheritdoc/>
     public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) =>
-        _byId.GetAsync((ContextOf(subject), id), key => FetchByIdAsync(key.Context, key.Id), cancellation);
+        _byId.GetAsync((GetContextPrefix(subject), id), key => FetchByIdAsync(key.Context, key.Id), cancellation);
 
     /// <summary>Gets the schema with a GUID, and caches it.</summary>
     /// <inheritdoc/>
@@ -69,7 +69,7 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
     public ValueTask<RegisteredSchema> GetLatestWithMetadataAsync(
         string subject, IReadOnlyDictionary<string, string> properties, CancellationToken cancellation = default)
     {
-        var parameters = properties.Select(property => $"key={Encode(property.Key)}&value={Encode(property.Value)}");
+        var parameters = properties.Select(property => $"key={EscapeForUrl(property.Key)}&value={EscapeForUrl(property.Value)}");
         var query = string.Join('&', parameters);
         return _byMetadata.GetAsync((subject, query), key => FetchByMetadataAsync(key.Subject, key.Query), cancellation);
     }
@@ -78,73 +78,73 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
     public async ValueTask<RegisteredSchema> FindAsync(
         string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
     {
-        var response = await _connection.SendAsync($"/subjects/{Encode(subject)}{Normalized(normalize)}", RequestOf(schema), cancellation)
+        var response = await _connection.SendAsync($"/subjects/{EscapeForUrl(subject)}{GetNormalizeQuery(normalize)}", CreateRequest(schema), cancellation)
             .ConfigureAwait(false);
-        return await ReadAsync(response, ContextOf(subject)).WaitAsync(cancellation).ConfigureAwait(false);
+        return await ParseResponseAsync(response, GetContextPrefix(subject)).WaitAsync(cancellation).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
     public async ValueTask<RegisteredSchema> RegisterAsync(
         string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
     {
-        var response = await _connection.SendAsync($"/subjects/{Encode(subject)}/versions{Normalized(normalize)}", RequestOf(schema), cancellation)
+        var response = await _connection.SendAsync($"/subjects/{EscapeForUrl(subject)}/versions{GetNormalizeQuery(normalize)}", CreateRequest(schema), cancellation)
             .ConfigureAwait(false);
         // Older registries return only the id.
         var completeResponse = response with
         {
             Subject = subject,
             Schema = response.Schema ?? schema.Text,
-            SchemaType = response.Schema is null ? NameOf(schema.Format) : response.SchemaType,
+            SchemaType = response.Schema is null ? FormatSchemaType(schema.Format) : response.SchemaType,
             References = response.References ?? schema.References
         };
-        return await ReadAsync(completeResponse, ContextOf(subject)).WaitAsync(cancellation).ConfigureAwait(false);
+        return await ParseResponseAsync(completeResponse, GetContextPrefix(subject)).WaitAsync(cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Gets a version even if it was soft-deleted, because data that was written with it may still exist.</summary>
-    internal ValueTask<RegisteredSchema> GetEvenDeletedAsync(string subject, int version) => _evenDeleted.GetAsync(
+    internal ValueTask<RegisteredSchema> GetVersionIncludingDeletedAsync(string subject, int version) => _byVersionIncludingDeleted.GetAsync(
         (subject, version),
         key => FetchVersionAsync(key.Subject, $"{key.Version}?deleted=true"),
         CancellationToken.None);
 
     /// <summary>Gets the settings that apply to a subject: its own, or else those of the whole registry.</summary>
-    internal Task<SchemaResponse> GetConfigAsync(string subject) => RequestAsync($"/config/{Encode(subject)}?defaultToGlobal=true");
+    internal Task<SchemaResponse> GetConfigAsync(string subject) => SendSharedRequestAsync($"/config/{EscapeForUrl(subject)}?defaultToGlobal=true");
 
     /// <summary>Closes the connections. Not needed if the client lives as long as the application.</summary>
     public void Dispose() => _connection.Dispose();
 
     private async Task<RegisteredSchema> FetchByIdAsync(string context, int id)
     {
-        var query = context.Length > 0 ? $"?subject={Encode(context)}" : "";
-        var response = await RequestAsync($"/schemas/ids/{id}{query}").ConfigureAwait(false);
-        return await ReadAsync(response, context, id).ConfigureAwait(false);
+        var query = context.Length > 0 ? $"?subject={EscapeForUrl(context)}" : "";
+        var response = await SendSharedRequestAsync($"/schemas/ids/{id}{query}").ConfigureAwait(false);
+        return await ParseResponseAsync(response, context, id).ConfigureAwait(false);
     }
 
     private async Task<RegisteredSchema> FetchByGuidAsync(Guid guid)
     {
-        var response = await RequestAsync($"/schemas/guids/{guid}").ConfigureAwait(false);
-        var schema = await ReadAsync(response, context: "", id: 0).ConfigureAwait(false);
+        var response = await SendSharedRequestAsync($"/schemas/guids/{guid}").ConfigureAwait(false);
+        var schema = await ParseResponseAsync(response, context: "", id: 0).ConfigureAwait(false);
         return schema with { Guid = guid };
     }
 
     private async Task<RegisteredSchema> FetchVersionAsync(string subject, string version)
     {
-        var response = await RequestAsync(PathOf(subject, version)).ConfigureAwait(false);
-        return await ReadAsync(response, ContextOf(subject)).ConfigureAwait(false);
+        var response = await SendSharedRequestAsync(GetVersionPath(subject, version)).ConfigureAwait(false);
+        return await ParseResponseAsync(response, GetContextPrefix(subject)).ConfigureAwait(false);
     }
 
     private async Task<RegisteredSchema> FetchByMetadataAsync(string subject, string query)
     {
-        var response = await RequestAsync($"/subjects/{Encode(subject)}/metadata?{query}").ConfigureAwait(false);
-        return await ReadAsync(response, ContextOf(subject)).ConfigureAwait(false);
+        var response = await SendSharedRequestAsync($"/subjects/{EscapeForUrl(subject)}/metadata?{query}").ConfigureAwait(false);
+        return await ParseResponseAsync(response, GetContextPrefix(subject)).ConfigureAwait(false);
     }
 
     // Several callers may wait for the same request, so none of them can cancel it. The request has its own timeout.
-    private Task<SchemaResponse> RequestAsync(string path) => _connection.SendAsync(path, body: null, CancellationToken.None);
+    private Task<SchemaResponse> SendSharedRequestAsync(string path) => _connection.SendAsync(path, body: null, CancellationToken.None);
 
     /// <param name="id">The schema id to use if the response does not include one.</param>
-    private async Task<RegisteredSchema> ReadAsync(SchemaResponse response, string context, int? id = null)
+    private async Task<RegisteredSchema> ParseResponseAsync(SchemaResponse response, string context, int? id = null)
     {
-        if (FormatOf(response.SchemaType) is not { } format)
+        if (ParseSchemaType(response.SchemaType) is not { } format)
         {
             throw new RegistryException(
                 0, $"The registry has a schema of the type {response.SchemaType}, which this client does not know.");
@@ -155,7 +155,7 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
             throw new RegistryException(0, "The registry has responded without a schema or its id.");
         }
 
-        var references = await LoadAsync(response.References, context).ConfigureAwait(false);
+        var references = await LoadReferencesAsync(response.References, context).ConfigureAwait(false);
         try
         {
             var schema = ParsedSchema.Parse(format, text, references, isRegistered: true);
@@ -172,7 +172,7 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
     }
 
     /// <summary>Loads the schemas that a schema refers to. Each is loaded once, even if several schemas refer to it.</summary>
-    private async Task<IReadOnlyList<ReferencedSchema>> LoadAsync(IReadOnlyList<SchemaReference>? references, string context)
+    private async Task<IReadOnlyList<ReferencedSchema>> LoadReferencesAsync(IReadOnlyList<SchemaReference>? references, string context)
     {
         if (references is null or [])
         {
@@ -216,7 +216,7 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
 
             // A soft-deleted schema is still needed by the schemas that refer to it.
             var response =
-                await _references.GetAsync(key, key => RequestAsync(PathOf(key.Subject, $"{key.Version}?deleted=true")), CancellationToken.None)
+                await _references.GetAsync(key, key => SendSharedRequestAsync(GetVersionPath(key.Subject, $"{key.Version}?deleted=true")), CancellationToken.None)
                 .ConfigureAwait(false);
             var text = response.Schema ?? throw new RegistryException(
                 0, $"The registry has responded without the schema of version {reference.Version} of '{reference.Subject}'.");
@@ -228,17 +228,17 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
         }
     }
 
-    private static SchemaRequest RequestOf(SchemaDefinition schema) =>
-        new(schema.Text, NameOf(schema.Format), schema.References.Count > 0 ? schema.References : null);
+    private static SchemaRequest CreateRequest(SchemaDefinition schema) =>
+        new(schema.Text, FormatSchemaType(schema.Format), schema.References.Count > 0 ? schema.References : null);
 
-    private static string PathOf(string subject, string version) => $"/subjects/{Encode(subject)}/versions/{version}";
+    private static string GetVersionPath(string subject, string version) => $"/subjects/{EscapeForUrl(subject)}/versions/{version}";
 
-    private static string Encode(string text) => Uri.EscapeDataString(text);
+    private static string EscapeForUrl(string text) => Uri.EscapeDataString(text);
 
-    private static string Normalized(bool normalize) => normalize ? "?normalize=true" : "";
+    private static string GetNormalizeQuery(bool normalize) => normalize ? "?normalize=true" : "";
 
     /// <summary>The context prefix of a subject's name, such as <c>:.production:</c>; empty for the default context.</summary>
-    private static string ContextOf(string? subject)
+    private static string GetContextPrefix(string? subject)
     {
         if (subject is null || !subject.StartsWith(ContextMarker, StringComparison.Ordinal))
         {
@@ -249,9 +249,9 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
         return closingColon > ContextMarker.Length ? subject[..(closingColon + 1)] : "";
     }
 
-    private static string? NameOf(SchemaFormat format) => format == SchemaFormat.Avro ? null : format.ToString().ToUpperInvariant();
+    private static string? FormatSchemaType(SchemaFormat format) => format == SchemaFormat.Avro ? null : format.ToString().ToUpperInvariant();
 
-    private static SchemaFormat? FormatOf(string? name) => name switch
+    private static SchemaFormat? ParseSchemaType(string? name) => name switch
     {
         null or "AVRO" => SchemaFormat.Avro,
         "JSON" => SchemaFormat.Json,

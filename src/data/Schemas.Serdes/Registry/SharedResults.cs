@@ -8,21 +8,21 @@ namespace Milena.Schemas.Serdes;
 internal sealed class SharedResults<TKey, TResult>(TimeProvider time, TimeSpan? maxAge = null, TimeSpan? revalidateAfter = null)
     where TKey : notnull
 {
-    private readonly ConcurrentDictionary<TKey, CacheEntry> _asked = new();
+    private readonly ConcurrentDictionary<TKey, CacheEntry> _entries = new();
 
     /// <param name="ask">
     /// Sends the request. It does not get the caller's cancellation token, because other callers may wait for the same response.
     /// </param>
     public ValueTask<TResult> GetAsync(TKey key, Func<TKey, Task<TResult>> ask, CancellationToken cancellation)
     {
-        if (!_asked.TryGetValue(key, out var entry) || IsOutdated(entry))
+        if (!_entries.TryGetValue(key, out var entry) || IsOutdated(entry))
         {
             if (entry is not null)
             {
-                _asked.TryRemove(new(key, entry));
+                _entries.TryRemove(new(key, entry));
             }
 
-            entry = _asked.GetOrAdd(
+            entry = _entries.GetOrAdd(
                 key,
                 static (key, state) => new CacheEntry(state.SendRequest, key, state.Time.GetTimestamp()),
                 (SendRequest: ask, Time: time));
@@ -44,7 +44,7 @@ internal sealed class SharedResults<TKey, TResult>(TimeProvider time, TimeSpan? 
             return new ValueTask<TResult>(result.Result);
         }
 
-        return new ValueTask<TResult>(WaitAsync(key, entry, cancellation));
+        return new ValueTask<TResult>(AwaitAndEvictOnFailureAsync(key, entry, cancellation));
     }
 
     /// <returns>What callers get until the entry is replaced.</returns>
@@ -52,20 +52,20 @@ internal sealed class SharedResults<TKey, TResult>(TimeProvider time, TimeSpan? 
     {
         var isStillFresh = time.GetElapsedTime(cached.CreatedAt) < interval;
         var timeout = isStillFresh ? Task.CompletedTask : Task.Delay(interval, time);
-        var replacing = ReplaceAsync(key, cached, sendRequest(key));
+        var replacing = ReplaceEntryAsync(key, cached, sendRequest(key));
         await Task.WhenAny(replacing, timeout).ConfigureAwait(false);
         var current = replacing.IsCompleted ? await replacing.ConfigureAwait(false) : cached;
         return await current.Result.ConfigureAwait(false);
     }
 
     /// <summary>Only a new result or "not found" replaces the cached result. Other failures say nothing about it.</summary>
-    private async Task<CacheEntry> ReplaceAsync(TKey key, CacheEntry cached, Task<TResult> response)
+    private async Task<CacheEntry> ReplaceEntryAsync(TKey key, CacheEntry cached, Task<TResult> response)
     {
         await ((Task)response).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var isDeleted = response.Exception?.InnerException is RegistryException { ErrorCode: >= 40400 and < 40500 };
         var result = response.IsCompletedSuccessfully || isDeleted ? response : cached.Result;
         var next = new CacheEntry(_ => result, key, time.GetTimestamp());
-        _asked.TryUpdate(key, next, cached);
+        _entries.TryUpdate(key, next, cached);
         return next;
     }
 
@@ -77,7 +77,7 @@ internal sealed class SharedResults<TKey, TResult>(TimeProvider time, TimeSpan? 
     /// <remarks>A cancelled request counts as failed: an application's own registry implementation may end a request that way.</remarks>
     private static bool HasFailed(CacheEntry entry) => entry.Result.IsFaulted || entry.Result.IsCanceled;
 
-    private async Task<TResult> WaitAsync(TKey key, CacheEntry entry, CancellationToken cancellation)
+    private async Task<TResult> AwaitAndEvictOnFailureAsync(TKey key, CacheEntry entry, CancellationToken cancellation)
     {
         try
         {
@@ -87,7 +87,7 @@ internal sealed class SharedResults<TKey, TResult>(TimeProvider time, TimeSpan? 
         {
             if (HasFailed(entry))
             {
-                _asked.TryRemove(new(key, entry));
+                _entries.TryRemove(new(key, entry));
             }
         }
     }

@@ -14,7 +14,7 @@ internal sealed class AvroDefaults
 
     private int _steps;
 
-    public bool Fits(AvroType type, JsonData value)
+    public bool IsValidDefault(AvroType type, JsonData value)
     {
         _steps++;
         if (_steps > MaxSteps)
@@ -35,17 +35,17 @@ internal sealed class AvroDefaults
             AvroKind.Bytes => value.Kind == JsonKind.Text && IsByteString(value.Text),
             AvroKind.Fixed => value.Kind == JsonKind.Text && value.Text.Length == type.Size && IsByteString(value.Text),
             AvroKind.Enum => value.Kind == JsonKind.Text && type.HasSymbol(value.Text),
-            AvroKind.Array => value.Kind == JsonKind.Array && value.Items.All(item => Fits(type.Parts[0], item)),
-            AvroKind.Map => value.Kind == JsonKind.Object && value.Members.Values.All(member => Fits(type.Parts[0], member)),
-            AvroKind.Union => type.Parts.Any(branch => Fits(branch, value)),
-            _ => value.Kind == JsonKind.Object && FitsRecord(type, value),
+            AvroKind.Array => value.Kind == JsonKind.Array && value.Items.All(item => IsValidDefault(type.Parts[0], item)),
+            AvroKind.Map => value.Kind == JsonKind.Object && value.Members.Values.All(member => IsValidDefault(type.Parts[0], member)),
+            AvroKind.Union => type.Parts.Any(branch => IsValidDefault(branch, value)),
+            _ => value.Kind == JsonKind.Object && IsValidRecordDefault(type, value),
         };
     }
 
     /// <summary>In Avro's JSON, bytes are a string with one character for each byte.</summary>
     private static bool IsByteString(string text) => text.All(c => c <= byte.MaxValue);
 
-    private bool FitsRecord(AvroType record, JsonData value)
+    private bool IsValidRecordDefault(AvroType record, JsonData value)
     {
         if (_records.TryGetValue((record, value), out var cached))
         {
@@ -65,7 +65,7 @@ internal sealed class AvroDefaults
         bool HasValidValue(AvroField field)
         {
             var member = value[field.Name] ?? field.Default;
-            return member is not null && Fits(field.Type, member);
+            return member is not null && IsValidDefault(field.Type, member);
         }
     }
 }

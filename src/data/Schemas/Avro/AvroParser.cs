@@ -21,7 +21,7 @@ internal sealed class AvroParser
     private readonly Dictionary<JsonData, AvroType> _declared = new(ReferenceEqualityComparer.Instance);
     private readonly List<(AvroType First, AvroType Second)> _definedTwice = [];
     private readonly List<(AvroField Field, string Place)> _defaults = [];
-    private readonly List<string> _place = [];
+    private readonly List<string> _pathSegments = [];
     private bool _isStrict;
 
     /// <param name="isStrict">Whether to check defaults and namespaces, and to allow only ASCII in names.</param>
@@ -29,8 +29,8 @@ internal sealed class AvroParser
     {
         _isStrict = isStrict;
         var json = JsonText.Read(text);
-        Declare(json, null);
-        var type = Read(json, null);
+        DeclareNamedTypes(json, null);
+        var type = ReadType(json, null);
         CheckRedefinitionsAreEqual();
         if (isStrict)
         {
@@ -47,7 +47,7 @@ internal sealed class AvroParser
     {
         foreach (var (first, second) in _definedTwice)
         {
-            if (AvroWriter.DefinitionOf(first) != AvroWriter.DefinitionOf(second))
+            if (AvroWriter.WriteComparableDefinition(first) != AvroWriter.WriteComparableDefinition(second))
             {
                 throw new InvalidSchemaException($"The type {first.Name!.Full} is defined twice, and differently.");
             }
@@ -59,7 +59,7 @@ internal sealed class AvroParser
         var defaults = new AvroDefaults();
         foreach (var (field, place) in _defaults)
         {
-            if (!defaults.Fits(field.Type, field.Default!))
+            if (!defaults.IsValidDefault(field.Type, field.Default!))
             {
                 throw new InvalidSchemaException(
                     $"{place}: the default of the field '{field.Name}' is not of its type, {field.Type.BranchName}.");
@@ -67,11 +67,11 @@ internal sealed class AvroParser
         }
     }
 
-    private void Declare(JsonData json, string? space)
+    private void DeclareNamedTypes(JsonData json, string? space)
     {
         foreach (var branch in json.Items)
         {
-            Declare(branch, space);
+            DeclareNamedTypes(branch, space);
         }
 
         var kind = json.TextOf("type") switch
@@ -95,20 +95,20 @@ internal sealed class AvroParser
         {
             if (type != null)
             {
-                Declare(type, space);
+                DeclareNamedTypes(type, space);
             }
         }
     }
 
-    private AvroType Read(JsonData json, string? space) => json.Kind switch
+    private AvroType ReadType(JsonData json, string? space) => json.Kind switch
     {
-        JsonKind.Text => Find(json.Text, space),
+        JsonKind.Text => ResolveTypeName(json.Text, space),
         JsonKind.Array => ReadUnion(json, space),
         JsonKind.Object => ReadObject(json, space),
-        _ => throw Invalid($"{json.Text} is no type"),
+        _ => throw CreateSchemaError($"{json.Text} is no type"),
     };
 
-    private AvroType Find(string name, string? space)
+    private AvroType ResolveTypeName(string name, string? space)
     {
         if (Primitives.TryGetValue(name, out var kind))
         {
@@ -116,7 +116,7 @@ internal sealed class AvroParser
         }
 
         return _types.GetValueOrDefault(AvroName.Of(name, space).Full) ?? _types.GetValueOrDefault(name)
-            ?? throw Invalid($"the type '{name}' is not defined");
+            ?? throw CreateSchemaError($"the type '{name}' is not defined");
     }
 
     private AvroType ReadUnion(JsonData json, string? space)
@@ -124,18 +124,18 @@ internal sealed class AvroParser
         var branches = new List<AvroType>();
         foreach (var (index, branch) in json.Items.Index())
         {
-            branches.Add(At(index.ToString(CultureInfo.InvariantCulture), () => Read(branch, space)));
+            branches.Add(ReadAtPath(index.ToString(CultureInfo.InvariantCulture), () => ReadType(branch, space)));
         }
 
         if (branches.Any(branch => branch.Kind == AvroKind.Union))
         {
-            throw Invalid("a union holds a union");
+            throw CreateSchemaError("a union holds a union");
         }
 
         var duplicate = branches.GroupBy(branch => branch.BranchName).FirstOrDefault(group => group.Count() > 1);
         if (duplicate is not null)
         {
-            throw Invalid($"the union holds '{duplicate.Key}' twice");
+            throw CreateSchemaError($"the union holds '{duplicate.Key}' twice");
         }
 
         return new AvroType(AvroKind.Union) { Parts = branches };
@@ -143,50 +143,50 @@ internal sealed class AvroParser
 
     private AvroType ReadObject(JsonData json, string? space)
     {
-        var kind = json.TextOf("type") ?? throw Invalid("the object has no 'type' that is a string");
+        var kind = json.TextOf("type") ?? throw CreateSchemaError("the object has no 'type' that is a string");
         switch (kind)
         {
             case "array":
             case "map":
                 var member = kind == "array" ? "items" : "values";
-                var part = json[member] ?? throw Invalid($"the {kind} has no '{member}'");
+                var part = json[member] ?? throw CreateSchemaError($"the {kind} has no '{member}'");
                 return new AvroType(kind == "array" ? AvroKind.Array : AvroKind.Map)
                 {
-                    Parts = [At(member, () => Read(part, space))],
-                    Properties = PropertiesOf(json, AttributesOfTypes),
+                    Parts = [ReadAtPath(member, () => ReadType(part, space))],
+                    Properties = ReadCustomProperties(json, AttributesOfTypes),
                 };
             case "record" or "error" or "enum" or "fixed":
-                return ReadNamed(json, kind);
+                return ReadNamedType(json, kind);
             default:
                 if (Primitives.TryGetValue(kind, out var primitive))
                 {
-                    return new AvroType(primitive) { Properties = PropertiesOf(json, AttributesOfTypes) };
+                    return new AvroType(primitive) { Properties = ReadCustomProperties(json, AttributesOfTypes) };
                 }
 
                 // An object may also stand for a type that is defined elsewhere.
-                return Find(kind, space);
+                return ResolveTypeName(kind, space);
         }
     }
 
-    private AvroType ReadNamed(JsonData json, string kind)
+    private AvroType ReadNamedType(JsonData json, string kind)
     {
         if (!_declared.TryGetValue(json, out var type))
         {
-            throw Invalid($"the {kind} has no 'name'");
+            throw CreateSchemaError($"the {kind} has no 'name'");
         }
 
         var name = type.Name!;
         CheckName(name);
         if (Primitives.ContainsKey(name.Full))
         {
-            throw Invalid($"a {kind} has the name of the primitive type '{name.Full}'");
+            throw CreateSchemaError($"a {kind} has the name of the primitive type '{name.Full}'");
         }
 
         type.Doc = json.TextOf("doc");
         type.IsError = kind == "error";
-        type.Aliases = [.. AliasesOf(json).Select(alias => AvroName.Of(alias, name.Space)).Distinct()];
+        type.Aliases = [.. ReadAliases(json).Select(alias => AvroName.Of(alias, name.Space)).Distinct()];
         var standardAttributes = type.Kind == AvroKind.Enum ? AttributesOfEnums : AttributesOfTypes;
-        type.Properties = PropertiesOf(json, standardAttributes);
+        type.Properties = ReadCustomProperties(json, standardAttributes);
         switch (type.Kind)
         {
             case AvroKind.Record:
@@ -217,14 +217,14 @@ internal sealed class AvroParser
             return bytes;
         }
 
-        throw Invalid($"the fixed '{name.Full}' has no 'size' that is a whole number");
+        throw CreateSchemaError($"the fixed '{name.Full}' has no 'size' that is a whole number");
     }
 
     private void ReadFields(JsonData json, AvroType record)
     {
         if (json["fields"] is not { Kind: JsonKind.Array } fields)
         {
-            throw Invalid($"the record '{record.Name!.Full}' has no 'fields' that are an array");
+            throw CreateSchemaError($"the record '{record.Name!.Full}' has no 'fields' that are an array");
         }
 
         var byName = new Dictionary<string, AvroField>();
@@ -232,7 +232,7 @@ internal sealed class AvroParser
         foreach (var (position, fieldJson) in fields.Items.Index())
         {
             var path = string.Create(CultureInfo.InvariantCulture, $"fields/{position}");
-            inOrder.Add(At(path, () => ReadUniqueField(fieldJson, position)));
+            inOrder.Add(ReadAtPath(path, () => ReadUniqueField(fieldJson, position)));
         }
 
         record.Fields = inOrder;
@@ -244,7 +244,7 @@ internal sealed class AvroParser
             var field = ReadField(fieldJson, record, position);
             if (!byName.TryAdd(field.Name, field))
             {
-                throw Invalid($"the record '{record.Name!.Full}' has two fields '{field.Name}'");
+                throw CreateSchemaError($"the record '{record.Name!.Full}' has two fields '{field.Name}'");
             }
 
             return field;
@@ -253,34 +253,34 @@ internal sealed class AvroParser
 
     private AvroField ReadField(JsonData json, AvroType record, int position)
     {
-        var name = json.TextOf("name") ?? throw Invalid($"a field of '{record.Name!.Full}' has no 'name'");
+        var name = json.TextOf("name") ?? throw CreateSchemaError($"a field of '{record.Name!.Full}' has no 'name'");
         CheckName(name);
-        var typeJson = json["type"] ?? throw Invalid($"the field '{name}' has no 'type'");
+        var typeJson = json["type"] ?? throw CreateSchemaError($"the field '{name}' has no 'type'");
         var order = json["order"]?.Text.ToLowerInvariant() ?? "ascending";
         if (order is not ("ascending" or "descending" or "ignore"))
         {
-            throw Invalid($"the field '{name}' has an 'order' other than ascending, descending and ignore");
+            throw CreateSchemaError($"the field '{name}' has an 'order' other than ascending, descending and ignore");
         }
 
-        var type = At("type", () => Read(typeJson, record.Name!.Space));
+        var type = ReadAtPath("type", () => ReadType(typeJson, record.Name!.Space));
         var field = new AvroField(name, type, position)
         {
             Doc = json.TextOf("doc"),
-            Default = DefaultOf(json, type),
+            Default = ReadDefault(json, type),
             Order = order,
-            Aliases = [.. AliasesOf(json).Distinct()],
-            Properties = PropertiesOf(json, AttributesOfFields),
+            Aliases = [.. ReadAliases(json).Distinct()],
+            Properties = ReadCustomProperties(json, AttributesOfFields),
         };
         if (field.Default != null)
         {
-            _defaults.Add((field, Place));
+            _defaults.Add((field, CurrentPath));
         }
 
         return field;
     }
 
     /// <summary>JSON has no NaN and no infinity, so floating-point defaults may be written as strings.</summary>
-    private static JsonData? DefaultOf(JsonData field, AvroType type)
+    private static JsonData? ReadDefault(JsonData field, AvroType type)
     {
         if (type.Kind is AvroKind.Float or AvroKind.Double
             && field.TextOf("default") is { } text
@@ -297,7 +297,7 @@ internal sealed class AvroParser
         var name = type.Name!.Full;
         if (json["symbols"] is not { Kind: JsonKind.Array } symbols || symbols.Items.Any(symbol => symbol.Kind != JsonKind.Text))
         {
-            throw Invalid($"the enum '{name}' has no 'symbols' that are an array of strings");
+            throw CreateSchemaError($"the enum '{name}' has no 'symbols' that are an array of strings");
         }
 
         var seen = new HashSet<string>();
@@ -306,7 +306,7 @@ internal sealed class AvroParser
             CheckName(symbol.Text);
             if (!seen.Add(symbol.Text))
             {
-                throw Invalid($"the enum '{name}' has the symbol '{symbol.Text}' twice");
+                throw CreateSchemaError($"the enum '{name}' has the symbol '{symbol.Text}' twice");
             }
         }
 
@@ -315,11 +315,11 @@ internal sealed class AvroParser
         var isDefaultASymbol = type.DefaultSymbol != null && seen.Contains(type.DefaultSymbol);
         if (json["default"] != null && !isDefaultASymbol)
         {
-            throw Invalid($"the default of the enum '{name}' is none of its symbols");
+            throw CreateSchemaError($"the default of the enum '{name}' is none of its symbols");
         }
     }
 
-    private IEnumerable<string> AliasesOf(JsonData json)
+    private IEnumerable<string> ReadAliases(JsonData json)
     {
         if (json["aliases"] is not { } aliases)
         {
@@ -328,13 +328,13 @@ internal sealed class AvroParser
 
         if (aliases.Kind != JsonKind.Array || !aliases.Items.All(alias => alias.Kind == JsonKind.Text))
         {
-            throw Invalid("'aliases' is no array of strings");
+            throw CreateSchemaError("'aliases' is no array of strings");
         }
 
         return aliases.Items.Select(alias => alias.Text);
     }
 
-    private static OrderedDictionary<string, JsonData> PropertiesOf(JsonData json, HashSet<string> attributes) =>
+    private static OrderedDictionary<string, JsonData> ReadCustomProperties(JsonData json, HashSet<string> attributes) =>
         new(json.Members.Where(member => !attributes.Contains(member.Key)));
 
     private void CheckName(AvroName name)
@@ -353,7 +353,7 @@ internal sealed class AvroParser
     {
         if (name.Length == 0 || !IsLetterOrUnderscore(name[0]) || !name.All(IsNameCharacter))
         {
-            throw Invalid($"the name '{name}' does not consist of letters, digits and '_', or starts with a digit");
+            throw CreateSchemaError($"the name '{name}' does not consist of letters, digits and '_', or starts with a digit");
         }
     }
 
@@ -370,15 +370,15 @@ internal sealed class AvroParser
         return isDigit || IsLetterOrUnderscore(c);
     }
 
-    private string Place => "/" + string.Join('/', _place);
+    private string CurrentPath => "/" + string.Join('/', _pathSegments);
 
-    private InvalidSchemaException Invalid(string reason) => new($"{Place}: {reason}.");
+    private InvalidSchemaException CreateSchemaError(string reason) => new($"{CurrentPath}: {reason}.");
 
-    private T At<T>(string segment, Func<T> read)
+    private T ReadAtPath<T>(string segment, Func<T> read)
     {
-        _place.Add(segment);
+        _pathSegments.Add(segment);
         var result = read();
-        _place.RemoveAt(_place.Count - 1);
+        _pathSegments.RemoveAt(_pathSegments.Count - 1);
         return result;
     }
 }

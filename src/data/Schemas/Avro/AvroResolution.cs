@@ -12,14 +12,14 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
     /// <summary>Whether all data of the writer can be read.</summary>
     /// <exception cref="TimeoutException">The schemas are too large to be compared.</exception>
     /// <exception cref="InsufficientExecutionStackException">They are nested too deeply.</exception>
-    public bool Allows(AvroType reader, AvroType writer) => Silently(() => Reads(reader, writer));
+    public bool CanReadAllData(AvroType reader, AvroType writer) => CheckSilently(() => CheckReadable(reader, writer));
 
     /// <summary>Whether two types match, without comparing their parts. Neither type may be a union.</summary>
     public static bool Matches(AvroType reader, AvroType writer)
     {
         if (reader.Kind != writer.Kind)
         {
-            return Promotes(reader.Kind, writer.Kind);
+            return CanPromote(reader.Kind, writer.Kind);
         }
 
         if (reader.Name == null)
@@ -27,7 +27,7 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
             return true;
         }
 
-        return IsNamedAs(reader, writer) && reader.Size == writer.Size;
+        return HasMatchingNameOrAlias(reader, writer) && reader.Size == writer.Size;
     }
 
     protected override int StepsOf(AvroType reader, AvroType writer) =>
@@ -35,31 +35,31 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
 
     protected override bool Compare(AvroType reader, AvroType writer) => (reader.Kind, writer.Kind) switch
     {
-        (AvroKind.Union, AvroKind.Union) => All(writer.Parts, (branch, i) => Within(Index(i), () => AnyBranchReads(reader, branch))),
-        (_, AvroKind.Union) => All(writer.Parts, (branch, i) => Within(Index(i), () => Reads(reader, branch))),
-        (AvroKind.Union, _) => AnyBranchReads(reader, writer),
+        (AvroKind.Union, AvroKind.Union) => CheckAll(writer.Parts, (branch, i) => CheckAtPath(FormatIndex(i), () => CheckAnyBranchReads(reader, branch))),
+        (_, AvroKind.Union) => CheckAll(writer.Parts, (branch, i) => CheckAtPath(FormatIndex(i), () => CheckReadable(reader, branch))),
+        (AvroKind.Union, _) => CheckAnyBranchReads(reader, writer),
         // "&" runs both checks, so that each reports its problems.
-        (AvroKind.Record, AvroKind.Record) => HasName(reader, writer) & ReadsFields(reader, writer),
-        (AvroKind.Enum, AvroKind.Enum) => HasName(reader, writer) & ReadsSymbols(reader, writer),
-        (AvroKind.Fixed, AvroKind.Fixed) => HasName(reader, writer) & CheckFixedSize(reader, writer),
-        (AvroKind.Array, AvroKind.Array) => Within("items", () => Reads(reader.Parts[0], writer.Parts[0])),
-        (AvroKind.Map, AvroKind.Map) => Within("values", () => Reads(reader.Parts[0], writer.Parts[0])),
+        (AvroKind.Record, AvroKind.Record) => CheckName(reader, writer) & CheckFields(reader, writer),
+        (AvroKind.Enum, AvroKind.Enum) => CheckName(reader, writer) & CheckSymbols(reader, writer),
+        (AvroKind.Fixed, AvroKind.Fixed) => CheckName(reader, writer) & CheckFixedSize(reader, writer),
+        (AvroKind.Array, AvroKind.Array) => CheckAtPath("items", () => CheckReadable(reader.Parts[0], writer.Parts[0])),
+        (AvroKind.Map, AvroKind.Map) => CheckAtPath("values", () => CheckReadable(reader.Parts[0], writer.Parts[0])),
         _ when reader.Kind == writer.Kind => true,
-        _ when Promotes(reader.Kind, writer.Kind) => true,
+        _ when CanPromote(reader.Kind, writer.Kind) => true,
         _ => ReportIncompatibility(
             "TYPE_MISMATCH",
             path => $"At path '{path}', the {check.Reader} schema has a type that cannot read what the {check.Writer} one writes",
-            $"{Upper(writer)} cannot be read as {Upper(reader)}"),
+            $"{FormatKind(writer)} cannot be read as {FormatKind(reader)}"),
     };
 
-    private static bool Promotes(AvroKind reader, AvroKind writer) => (reader, writer) is
+    private static bool CanPromote(AvroKind reader, AvroKind writer) => (reader, writer) is
         (AvroKind.Long, AvroKind.Int)
         or (AvroKind.Float, AvroKind.Int or AvroKind.Long)
         or (AvroKind.Double, AvroKind.Int or AvroKind.Long or AvroKind.Float)
         or (AvroKind.String, AvroKind.Bytes)
         or (AvroKind.Bytes, AvroKind.String);
 
-    private static bool IsNamedAs(AvroType reader, AvroType writer) =>
+    private static bool HasMatchingNameOrAlias(AvroType reader, AvroType writer) =>
         reader.Name!.Name == writer.Name!.Name || reader.Aliases.Any(alias => alias.Full == writer.Name.Full);
 
     private bool CheckFixedSize(AvroType reader, AvroType writer)
@@ -69,15 +69,15 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
             return true;
         }
 
-        return Within("size", () => ReportIncompatibility(
+        return CheckAtPath("size", () => ReportIncompatibility(
             "FIXED_SIZE_MISMATCH",
             path => $"The fixed type at path '{path}' has another size in the {check.Reader} schema than in the {check.Writer} one",
             $"expected: {writer.Size}, found: {reader.Size}"));
     }
 
-    private bool AnyBranchReads(AvroType reader, AvroType writer)
+    private bool CheckAnyBranchReads(AvroType reader, AvroType writer)
     {
-        if (Silently(() => reader.Parts.Any(branch => Reads(branch, writer))))
+        if (CheckSilently(() => reader.Parts.Any(branch => CheckReadable(branch, writer))))
         {
             return true;
         }
@@ -85,31 +85,31 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
         return ReportIncompatibility(
             "MISSING_UNION_BRANCH",
             path => $"At path '{path}', the {check.Writer} schema writes a type for which the union of the {check.Reader} one has no branch",
-            $"no branch reads {Upper(writer)}");
+            $"no branch reads {FormatKind(writer)}");
     }
 
-    private bool HasName(AvroType reader, AvroType writer)
+    private bool CheckName(AvroType reader, AvroType writer)
     {
-        if (IsNamedAs(reader, writer))
+        if (HasMatchingNameOrAlias(reader, writer))
         {
             return true;
         }
 
-        return Within("name", () => ReportIncompatibility(
+        return CheckAtPath("name", () => ReportIncompatibility(
             "NAME_MISMATCH",
             path => $"The type at path '{path}' has another name",
             $"expected: {writer.Name!.Full}"));
     }
 
-    private bool ReadsFields(AvroType reader, AvroType writer) =>
-        All(reader.Fields, (field, i) => Within($"fields/{Index(i)}", () => CheckField(field, writer)));
+    private bool CheckFields(AvroType reader, AvroType writer) =>
+        CheckAll(reader.Fields, (field, i) => CheckAtPath($"fields/{FormatIndex(i)}", () => CheckField(field, writer)));
 
     private bool CheckField(AvroField field, AvroType writer)
     {
         var sources = field.Aliases.Prepend(field.Name).Distinct().Where(writer.FieldsByName.ContainsKey).ToList();
         if (sources is [var source])
         {
-            return Within("type", () => Reads(field.Type, writer.FieldsByName[source].Type));
+            return CheckAtPath("type", () => CheckReadable(field.Type, writer.FieldsByName[source].Type));
         }
 
         if (sources.Count > 1)
@@ -133,7 +133,7 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
         return true;
     }
 
-    private bool ReadsSymbols(AvroType reader, AvroType writer)
+    private bool CheckSymbols(AvroType reader, AvroType writer)
     {
         if (reader.DefaultSymbol != null)
         {
@@ -146,7 +146,7 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
             return true;
         }
 
-        return Within("symbols", () => ReportIncompatibility(
+        return CheckAtPath("symbols", () => ReportIncompatibility(
             "MISSING_ENUM_SYMBOLS",
             path =>
                 $"The enum at path '{path}' of the {check.Writer} schema has symbols that the {check.Reader} one cannot read: "
@@ -156,9 +156,9 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
 
     /// <returns>Always false.</returns>
     private bool ReportIncompatibility(string type, Func<string, string> describe, string information) =>
-        Fail(path => $"{{errorType:'{type}', description:'{describe(path)}', additionalInfo:'{information}'}}");
+        ReportProblem(path => $"{{errorType:'{type}', description:'{describe(path)}', additionalInfo:'{information}'}}");
 
-    private static string Index(int i) => i.ToString(CultureInfo.InvariantCulture);
+    private static string FormatIndex(int i) => i.ToString(CultureInfo.InvariantCulture);
 
-    private static string Upper(AvroType type) => type.Kind.ToString().ToUpperInvariant();
+    private static string FormatKind(AvroType type) => type.Kind.ToString().ToUpperInvariant();
 }

@@ -34,9 +34,9 @@ internal sealed class AvroSchema : ParsedSchema
     {
         var parser = new AvroParser();
         var referencedNames = new List<string>();
-        foreach (var reference in References.InOrder(references))
+        foreach (var reference in References.SortByDependency(references))
         {
-            var referencedType = parser.Parse(SchemaText.Clean(reference.Text), isStrict: false);
+            var referencedType = parser.Parse(SchemaText.CheckLengthAndTrimBom(reference.Text), isStrict: false);
             referencedNames.Add(referencedType.BranchName);
         }
 

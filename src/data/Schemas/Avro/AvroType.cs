@@ -41,7 +41,7 @@ internal sealed record AvroName(string Name, string? Space)
     }
 
     /// <summary>The shortest text that means this name within a namespace.</summary>
-    public string Within(string? space)
+    public string GetShortestName(string? space)
     {
         if (Space == null || Space != space)
         {
@@ -145,7 +145,7 @@ internal sealed class AvroType(AvroKind kind, AvroName? name = null)
     /// <summary>
     /// Encodes the unscaled value of a decimal, sign-extended to the size of a fixed. If the value is too large, the result is longer than the fixed.
     /// </summary>
-    public byte[] BytesOf(BigInteger unscaled)
+    public byte[] EncodeUnscaledDecimal(BigInteger unscaled)
     {
         var digits = unscaled.ToByteArray(isBigEndian: true);
         if (digits.Length >= Size)

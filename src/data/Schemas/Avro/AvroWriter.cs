@@ -29,7 +29,7 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
 
     private readonly StringBuilder _text = new();
     private int _depth;
-    private bool _onlyNames;
+    private bool _isForComparison;
 
     public static string Write(AvroType type, IEnumerable<string> known, bool isNormalized = false)
     {
@@ -41,9 +41,9 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
     /// <summary>
     /// The text by which two definitions of one name are compared. It omits documentation and aliases, and has only the names of nested named types.
     /// </summary>
-    public static string DefinitionOf(AvroType type)
+    public static string WriteComparableDefinition(AvroType type)
     {
-        var writer = new AvroWriter([]) { _onlyNames = true };
+        var writer = new AvroWriter([]) { _isForComparison = true };
         writer.Write(type, null);
         return writer._text.ToString();
     }
@@ -59,7 +59,7 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
 
         if (type.Name is { } name && !TryBeginDefinition(name))
         {
-            var reference = _onlyNames ? name.Full : name.Within(space);
+            var reference = _isForComparison ? name.Full : name.GetShortestName(space);
             JsonText.WriteString(_text, reference);
         }
         else if (type.Kind == AvroKind.Union)
@@ -81,7 +81,7 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
     /// <returns>False if the type must be written only as its name.</returns>
     private bool TryBeginDefinition(AvroName name)
     {
-        if (_onlyNames)
+        if (_isForComparison)
         {
             return _depth == 1;
         }
@@ -123,8 +123,8 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
                 break;
         }
 
-        WriteProperties(type.Properties, isNormalized ? LogicalAttributesOf(type) : []);
-        if (!_onlyNames)
+        WriteProperties(type.Properties, isNormalized ? GetLogicalTypeAttributes(type) : []);
+        if (!_isForComparison)
         {
             IEnumerable<AvroName> aliases = type.Aliases;
             if (isNormalized)
@@ -132,7 +132,7 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
                 aliases = aliases.OrderBy(alias => alias.Full, StringComparer.Ordinal);
             }
 
-            WriteAliases([.. aliases.Select(alias => alias.Within(type.Name!.Space))]);
+            WriteAliases([.. aliases.Select(alias => alias.GetShortestName(type.Name!.Space))]);
         }
 
         _text.Append('}');
@@ -147,7 +147,7 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
         }
 
         var omitsEmptyDoc = isNormalized && doc is "";
-        if (!_onlyNames && doc != null && !omitsEmptyDoc)
+        if (!_isForComparison && doc != null && !omitsEmptyDoc)
         {
             WriteMember("doc", doc);
         }
@@ -159,7 +159,7 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
         JsonText.WriteString(_text, field.Name);
         _text.Append(",\"type\":");
         Write(field.Type, space);
-        if (!_onlyNames && field.Doc != null)
+        if (!_isForComparison && field.Doc != null)
         {
             WriteMember("doc", field.Doc);
         }
@@ -175,7 +175,7 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
             WriteMember("order", field.Order);
         }
 
-        if (!_onlyNames)
+        if (!_isForComparison)
         {
             WriteAliases(isNormalized ? [.. field.Aliases.Order(StringComparer.Ordinal)] : field.Aliases);
         }
@@ -190,7 +190,7 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
         {
             // 1 and 1.0 are the same default.
             var number = double.Parse(value.Text, CultureInfo.InvariantCulture);
-            _text.Append(type.Kind == AvroKind.Float ? JsonText.JavaText((float)number) : JsonText.JavaText(number));
+            _text.Append(type.Kind == AvroKind.Float ? JsonText.JavaText((float)number) : JsonText.FormatLikeJava(number));
         }
         else if (value.Text is "NaN" or "Infinity" or "-Infinity")
         {
@@ -251,7 +251,7 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
     }
 
     /// <summary>The properties that come first in normalized text: a valid logical type and its attributes.</summary>
-    private static IReadOnlyList<string> LogicalAttributesOf(AvroType type)
+    private static IReadOnlyList<string> GetLogicalTypeAttributes(AvroType type)
     {
         if (type.LogicalType is not { } logicalType || !IsValidBaseType(type, logicalType))
         {

@@ -12,7 +12,7 @@ internal sealed class DataPath
 
     private const int NoIndex = -1;
 
-    private (string? Name, int Index)[] _steps = new (string?, int)[8];
+    private (string? Name, int Index)[] _segments = new (string?, int)[8];
     private int _depth;
 
     public void Enter(string name) => PushSegment(name, NoIndex);
@@ -20,7 +20,7 @@ internal sealed class DataPath
     public void Enter(int index) => PushSegment(name: null, index);
 
     /// <summary>Enters a level that error messages do not show, such as a union branch that the JSON does not name.</summary>
-    public void EnterUnseen() => PushSegment(name: null, NoIndex);
+    public void EnterHiddenLevel() => PushSegment(name: null, NoIndex);
 
     public void Leave() => _depth--;
 
@@ -34,7 +34,7 @@ internal sealed class DataPath
     public override string ToString()
     {
         var text = new StringBuilder();
-        foreach (var (name, index) in _steps.AsSpan(0, _depth))
+        foreach (var (name, index) in _segments.AsSpan(0, _depth))
         {
             if (name != null || index >= 0)
             {
@@ -52,11 +52,11 @@ internal sealed class DataPath
             throw new FormatException($"Values are nested more than {MaxDepth} levels deep.");
         }
 
-        if (_depth == _steps.Length)
+        if (_depth == _segments.Length)
         {
-            Array.Resize(ref _steps, 2 * _depth);
+            Array.Resize(ref _segments, 2 * _depth);
         }
 
-        _steps[_depth++] = (name, index);
+        _segments[_depth++] = (name, index);
     }
 }

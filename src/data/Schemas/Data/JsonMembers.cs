@@ -29,7 +29,7 @@ internal readonly struct JsonMembers : IDisposable
     /// Returns the position of a field by its name, or <see cref="UnknownField"/> or <see cref="SkippedMember"/>.
     /// </param>
     /// <exception cref="FormatException">A member is not a field, or a field occurs twice.</exception>
-    public static JsonMembers Order(JsonElement json, string type, Func<string, int> find)
+    public static JsonMembers SortByField(JsonElement json, string type, Func<string, int> find)
     {
         var members = new JsonMembers(json.GetPropertyCount());
         var positions = members._positions;
@@ -38,7 +38,7 @@ internal readonly struct JsonMembers : IDisposable
         var isOrdered = true;
         foreach (var member in json.EnumerateObject())
         {
-            var name = JsonValues.NameOf(member);
+            var name = JsonValues.GetMemberName(member);
             var position = find(name);
             if (position == UnknownField)
             {
@@ -73,7 +73,7 @@ internal readonly struct JsonMembers : IDisposable
         return members with { Count = count };
     }
 
-    public int PositionOf(int index) => index < Count ? _positions[index] : -1;
+    public int GetFieldPosition(int index) => index < Count ? _positions[index] : -1;
 
     public JsonElement this[int index] => _values[index];
 

@@ -48,7 +48,7 @@ internal static class JsonValues
     {
         foreach (var member in json.EnumerateObject())
         {
-            if (NameOf(member) == name)
+            if (GetMemberName(member) == name)
             {
                 value = member.Value;
                 return true;
@@ -61,7 +61,7 @@ internal static class JsonValues
 
     /// <summary>The characters of a string in UTF-8. They are not copied unless the string has escapes.</summary>
     /// <exception cref="FormatException">A string contains half of a surrogate pair, or invalid UTF-8.</exception>
-    public static ReadOnlySpan<byte> Utf8Of(JsonElement text)
+    public static ReadOnlySpan<byte> GetUtf8(JsonElement text)
     {
         var raw = JsonMarshal.GetRawUtf8Value(text)[1..^1];
         var hasEscapes = raw.Contains((byte)'\\');
@@ -70,11 +70,11 @@ internal static class JsonValues
             return raw;
         }
 
-        return Encoding.UTF8.GetBytes(TextOf(text));
+        return Encoding.UTF8.GetBytes(GetString(text));
     }
 
-    /// <inheritdoc cref="Utf8Of"/>
-    public static string TextOf(JsonElement text)
+    /// <inheritdoc cref="GetUtf8"/>
+    public static string GetString(JsonElement text)
     {
         try
         {
@@ -87,8 +87,8 @@ internal static class JsonValues
         }
     }
 
-    /// <inheritdoc cref="Utf8Of"/>
-    public static string NameOf(JsonProperty member)
+    /// <inheritdoc cref="GetUtf8"/>
+    public static string GetMemberName(JsonProperty member)
     {
         try
         {
@@ -100,7 +100,7 @@ internal static class JsonValues
         }
     }
 
-    /// <inheritdoc cref="Utf8Of" path="/exception"/>
+    /// <inheritdoc cref="GetUtf8" path="/exception"/>
     public static void CheckTexts(JsonElement json)
     {
         var path = new DataPath();
@@ -117,7 +117,7 @@ internal static class JsonValues
         {
             var parts = value.ValueKind switch
             {
-                JsonValueKind.Object => value.EnumerateObject().Select(member => (NameOf(member), member.Value)),
+                JsonValueKind.Object => value.EnumerateObject().Select(member => (GetMemberName(member), member.Value)),
                 JsonValueKind.Array => value.EnumerateArray().Select((item, i) => (i.ToString(CultureInfo.InvariantCulture), item)),
                 _ => [],
             };
@@ -131,7 +131,7 @@ internal static class JsonValues
             if (value.ValueKind == JsonValueKind.String)
             {
                 // Decoding throws if the string is invalid.
-                TextOf(value);
+                GetString(value);
             }
         }
     }
@@ -147,9 +147,9 @@ internal static class JsonValues
 
         number = json.ValueKind switch
         {
-            JsonValueKind.String when IsText(json, "\"NaN\""u8) => double.NaN,
-            JsonValueKind.String when IsText(json, "\"Infinity\""u8) => double.PositiveInfinity,
-            JsonValueKind.String when IsText(json, "\"-Infinity\""u8) => double.NegativeInfinity,
+            JsonValueKind.String when HasRawText(json, "\"NaN\""u8) => double.NaN,
+            JsonValueKind.String when HasRawText(json, "\"Infinity\""u8) => double.PositiveInfinity,
+            JsonValueKind.String when HasRawText(json, "\"-Infinity\""u8) => double.NegativeInfinity,
             _ => double.MaxValue,
         };
         var isNamedValue = !double.IsFinite(number);
@@ -175,7 +175,7 @@ internal static class JsonValues
             return false;
         }
 
-        var text = TextOf(json);
+        var text = GetString(json);
         if (text.AsSpan().ContainsAnyExceptInRange('\0', '\u00FF'))
         {
             return false;
@@ -232,7 +232,7 @@ internal static class JsonValues
     }
 
     /// <summary>The output position that the JSON of a datum must not pass if the datum begins now.</summary>
-    public static long LimitOf(Utf8JsonWriter json) => json.BytesCommitted + json.BytesPending + MaxBytes;
+    public static long GetOutputLimit(Utf8JsonWriter json) => json.BytesCommitted + json.BytesPending + MaxBytes;
 
     public static void CheckLimit(Utf8JsonWriter json, long limit)
     {
@@ -242,7 +242,7 @@ internal static class JsonValues
         }
     }
 
-    private static bool IsText(JsonElement json, ReadOnlySpan<byte> raw) => JsonMarshal.GetRawUtf8Value(json).SequenceEqual(raw);
+    private static bool HasRawText(JsonElement json, ReadOnlySpan<byte> raw) => JsonMarshal.GetRawUtf8Value(json).SequenceEqual(raw);
 
     public static void CheckLength(int length)
     {

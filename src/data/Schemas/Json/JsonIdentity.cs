@@ -5,12 +5,12 @@ namespace Milena.Schemas;
 /// </summary>
 internal sealed class JsonIdentity
 {
-    private readonly Dictionary<JsonData, int> _known = new(ReferenceEqualityComparer.Instance);
-    private readonly Dictionary<string, int> _numbers = [];
+    private readonly Dictionary<JsonData, int> _numberByInstance = new(ReferenceEqualityComparer.Instance);
+    private readonly Dictionary<string, int> _numberByKey = [];
 
-    public int Of(JsonData value)
+    public int GetOrAssignNumber(JsonData value)
     {
-        if (_known.TryGetValue(value, out var cached))
+        if (_numberByInstance.TryGetValue(value, out var cached))
         {
             return cached;
         }
@@ -18,23 +18,23 @@ internal sealed class JsonIdentity
         // A key contains the numbers of the value's parts instead of their text, so keys do not grow with the nesting depth.
         var key = value.Kind switch
         {
-            JsonKind.Array => $"[{string.Join(',', value.Items.Select(Of))}",
+            JsonKind.Array => $"[{string.Join(',', value.Items.Select(GetOrAssignNumber))}",
             JsonKind.Object => "{" + string.Join(',', GetSortedMemberKeys(value)),
             JsonKind.Text => $"\"{value.Text}",
-            JsonKind.Number => JsonText.NumberText(value.Text),
+            JsonKind.Number => JsonText.NormalizeNumber(value.Text),
             _ => value.Text,
         };
-        if (!_numbers.TryGetValue(key, out var number))
+        if (!_numberByKey.TryGetValue(key, out var number))
         {
-            number = _numbers.Count + 1;
-            _numbers[key] = number;
+            number = _numberByKey.Count + 1;
+            _numberByKey[key] = number;
         }
 
-        _known[value] = number;
+        _numberByInstance[value] = number;
         return number;
     }
 
     private IEnumerable<string> GetSortedMemberKeys(JsonData value) => value.Members
         .OrderBy(member => member.Key, StringComparer.Ordinal)
-        .Select(member => $"{Of(JsonData.OfText(member.Key))}:{Of(member.Value)}");
+        .Select(member => $"{GetOrAssignNumber(JsonData.OfText(member.Key))}:{GetOrAssignNumber(member.Value)}");
 }

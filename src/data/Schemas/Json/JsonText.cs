@@ -43,7 +43,7 @@ internal static class JsonText
                 WriteString(to, value.Text);
                 break;
             case JsonKind.Number:
-                to.Append(NumberText(value.Text));
+                to.Append(NormalizeNumber(value.Text));
                 break;
             case JsonKind.Array:
                 to.Append('[');
@@ -122,17 +122,17 @@ internal static class JsonText
     /// <summary>
     /// A number without a point or exponent stays unchanged. Any other is printed as Java prints a double: <c>1e3</c> becomes <c>1000.0</c>.
     /// </summary>
-    public static string NumberText(string json) => json switch
+    public static string NormalizeNumber(string json) => json switch
     {
         "-0" => "0",
         _ when IsWhole(json) => json,
-        _ => JavaText(double.Parse(json, CultureInfo.InvariantCulture)),
+        _ => FormatLikeJava(double.Parse(json, CultureInfo.InvariantCulture)),
     };
 
     public static bool IsWhole(string number) => number.AsSpan().IndexOfAny('.', 'e', 'E') < 0;
 
     /// <summary>Formats a number like Java's <c>Double.toString</c>. NaN and the infinities are put in quotes.</summary>
-    public static string JavaText(double number)
+    public static string FormatLikeJava(double number)
     {
         if (double.IsNaN(number))
         {
@@ -146,7 +146,7 @@ internal static class JsonText
 
         var scientific = number.ToString("E16", CultureInfo.InvariantCulture);
         var shortest = number.ToString("R", CultureInfo.InvariantCulture);
-        return JavaText(scientific, shortest, isZero: number == 0);
+        return FormatLikeJava(scientific, shortest, isZero: number == 0);
     }
 
     /// <summary>Formats a number like Java's <c>Float.toString</c>.</summary>
@@ -154,15 +154,15 @@ internal static class JsonText
     {
         if (!float.IsFinite(number))
         {
-            return JavaText((double)number);
+            return FormatLikeJava((double)number);
         }
 
         var scientific = number.ToString("E8", CultureInfo.InvariantCulture);
         var shortest = number.ToString("R", CultureInfo.InvariantCulture);
-        return JavaText(scientific, shortest, isZero: number == 0);
+        return FormatLikeJava(scientific, shortest, isZero: number == 0);
     }
 
-    private static string JavaText(string scientific, string shortest, bool isZero)
+    private static string FormatLikeJava(string scientific, string shortest, bool isZero)
     {
         var sign = shortest.StartsWith('-') ? "-" : "";
         if (isZero)

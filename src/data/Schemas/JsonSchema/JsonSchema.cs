@@ -14,8 +14,8 @@ internal sealed class JsonSchema : ParsedSchema
         _document = document;
         Json = root;
         Name = root.TextOf("title");
-        CanonicalText = TextOf(root);
-        _normalizedText = new Lazy<string>(() => TextOf(root, sorted: true));
+        CanonicalText = ToJsonText(root);
+        _normalizedText = new Lazy<string>(() => ToJsonText(root, sorted: true));
         _codec = new Lazy<JsonSchemaCodec>(() => new JsonSchemaCodec(JsonRules.Read(document, root)));
     }
 
@@ -44,12 +44,12 @@ internal sealed class JsonSchema : ParsedSchema
             throw new InvalidSchemaException("A JSON Schema is an object, true or false.");
         }
 
-        var referenced = References.InOrder(references)
-            .Select(reference => (reference.Name, JsonText.Read(SchemaText.Clean(reference.Text)))).ToList();
+        var referenced = References.SortByDependency(references)
+            .Select(reference => (reference.Name, JsonText.Read(SchemaText.CheckLengthAndTrimBom(reference.Text)))).ToList();
         return new JsonSchema(root, new JsonSchemaDocument(root, referenced, isStrict: !isRegistered));
     }
 
-    public static string TextOf(JsonData json, bool sorted = false)
+    public static string ToJsonText(JsonData json, bool sorted = false)
     {
         var text = new StringBuilder();
         JsonText.Write(text, json, sorted);

@@ -14,11 +14,11 @@ namespace Milena.Schemas;
 internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<JsonSchemaNode>("#/")
 {
     /// <summary>How long one comparison may spend on matching property names against patterns.</summary>
-    private static readonly TimeSpan MaxMatching = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxMatchingTime = TimeSpan.FromSeconds(1);
 
     private static readonly string[] DependencyKeywords = ["dependencies", "dependentRequired", "dependentSchemas"];
 
-    private readonly Stopwatch _matching = new();
+    private readonly Stopwatch _matchingTime = new();
     private readonly JsonIdentity _identity = new();
     private readonly Dictionary<string, Regex?> _patterns = [];
 
@@ -39,20 +39,20 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
     {
         if (reader.IsCombined && writer.IsCombined)
         {
-            return ReadsCombined(reader, writer);
+            return CheckCombinations(reader, writer);
         }
 
         if (reader.Kind == writer.Kind)
         {
-            return ReadsKeywords(reader, writer);
+            return CheckKeywords(reader, writer);
         }
 
-        if (Silently(() => SufficientPairs(reader, writer).Any(pair => Reads(pair.Reader, pair.Writer))))
+        if (CheckSilently(() => GetSufficientPairs(reader, writer).Any(pair => CheckReadable(pair.Reader, pair.Writer))))
         {
             return true;
         }
 
-        var areBothBytes = IsBytes(reader) && IsBytes(writer);
+        var areBothBytes = IsConnectBytes(reader) && IsConnectBytes(writer);
         if (reader.Kind == JsonSchemaKind.Any || writer.Kind == JsonSchemaKind.Nothing || areBothBytes)
         {
             return true;
@@ -62,13 +62,13 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
     }
 
     /// <summary>Kafka Connect writes decimals as numbers or as strings, and marks both as bytes.</summary>
-    private static bool IsBytes(JsonSchemaNode node) => node.Json.TextOf("connect.type") == "bytes";
+    private static bool IsConnectBytes(JsonSchemaNode node) => node.Json.TextOf("connect.type") == "bytes";
 
     /// <summary>
     /// Pairs of which one readable pair is enough: a union accepts all that one of its parts does, and the data of an intersection is valid under
     /// each of its parts. A combination of one part is both.
     /// </summary>
-    private static IEnumerable<(JsonSchemaNode Reader, JsonSchemaNode Writer)> SufficientPairs(
+    private static IEnumerable<(JsonSchemaNode Reader, JsonSchemaNode Writer)> GetSufficientPairs(
         JsonSchemaNode reader, JsonSchemaNode writer)
     {
         if (reader.IsCombined && IsUnion(reader))
@@ -91,22 +91,22 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         combination.Kind == JsonSchemaKind.AllOf || combination.Parts.Count == 1;
 
     /// <summary>Compares two schemas of one kind.</summary>
-    private bool ReadsKeywords(JsonSchemaNode reader, JsonSchemaNode writer) => reader.Kind switch
+    private bool CheckKeywords(JsonSchemaNode reader, JsonSchemaNode writer) => reader.Kind switch
     {
         JsonSchemaKind.String => CheckString(reader, writer),
-        JsonSchemaKind.Number => ReadsNumber(reader, writer),
+        JsonSchemaKind.Number => CheckNumber(reader, writer),
         JsonSchemaKind.Const => CheckConst(reader, writer),
-        JsonSchemaKind.Enum => ReadsEnum(reader, writer),
+        JsonSchemaKind.Enum => CheckEnum(reader, writer),
         JsonSchemaKind.Not => CheckNegation(reader, writer),
-        JsonSchemaKind.Object => ReadsObject(reader, writer),
-        JsonSchemaKind.Array => ReadsArray(reader, writer),
+        JsonSchemaKind.Object => CheckObject(reader, writer),
+        JsonSchemaKind.Array => CheckArray(reader, writer),
         _ => true,
     };
 
     private bool CheckString(JsonSchemaNode reader, JsonSchemaNode writer)
     {
-        var isReadable = ReadsBound(reader, writer, "maxLength", "MAX_LENGTH", isUpper: true);
-        isReadable &= ReadsBound(reader, writer, "minLength", "MIN_LENGTH", isUpper: false);
+        var isReadable = CheckBound(reader, writer, "maxLength", "MAX_LENGTH", isUpper: true);
+        isReadable &= CheckBound(reader, writer, "minLength", "MIN_LENGTH", isUpper: false);
 
         var readerPattern = reader.Json.TextOf("pattern");
         var writerPattern = writer.Json.TextOf("pattern");
@@ -121,7 +121,7 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
 
     private bool CheckConst(JsonSchemaNode reader, JsonSchemaNode writer)
     {
-        if (_identity.Of(reader.Json["const"]!) == _identity.Of(writer.Json["const"]!))
+        if (_identity.GetOrAssignNumber(reader.Json["const"]!) == _identity.GetOrAssignNumber(writer.Json["const"]!))
         {
             return true;
         }
@@ -132,7 +132,7 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
     private bool CheckNegation(JsonSchemaNode reader, JsonSchemaNode writer)
     {
         // The roles are swapped: the writer's schema must reject every value that the reader's rejects.
-        if (Silently(() => Reads(writer.Parts[0], reader.Parts[0])))
+        if (CheckSilently(() => CheckReadable(writer.Parts[0], reader.Parts[0])))
         {
             return true;
         }
@@ -140,14 +140,14 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         return ReportChange("NOT_TYPE_EXTENDED", "not");
     }
 
-    private bool ReadsBound(JsonSchemaNode reader, JsonSchemaNode writer, string keyword, string type, bool isUpper)
+    private bool CheckBound(JsonSchemaNode reader, JsonSchemaNode writer, string keyword, string type, bool isUpper)
     {
-        if (JsonSchemaDocument.NumberOf(reader.Json[keyword]) is not { } readerBound)
+        if (JsonSchemaDocument.ReadNumber(reader.Json[keyword]) is not { } readerBound)
         {
             return true;
         }
 
-        if (JsonSchemaDocument.NumberOf(writer.Json[keyword]) is not { } writerBound)
+        if (JsonSchemaDocument.ReadNumber(writer.Json[keyword]) is not { } writerBound)
         {
             return ReportChange(type + "_ADDED", keyword);
         }
@@ -175,12 +175,12 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         return true;
     }
 
-    private bool ReadsNumber(JsonSchemaNode reader, JsonSchemaNode writer)
+    private bool CheckNumber(JsonSchemaNode reader, JsonSchemaNode writer)
     {
-        var isReadable = ReadsBound(reader, writer, "maximum", "MAXIMUM", isUpper: true);
-        isReadable &= ReadsBound(reader, writer, "minimum", "MINIMUM", isUpper: false);
-        isReadable &= ReadsBound(reader, writer, "exclusiveMaximum", "EXCLUSIVE_MAXIMUM", isUpper: true);
-        isReadable &= ReadsBound(reader, writer, "exclusiveMinimum", "EXCLUSIVE_MINIMUM", isUpper: false);
+        var isReadable = CheckBound(reader, writer, "maximum", "MAXIMUM", isUpper: true);
+        isReadable &= CheckBound(reader, writer, "minimum", "MINIMUM", isUpper: false);
+        isReadable &= CheckBound(reader, writer, "exclusiveMaximum", "EXCLUSIVE_MAXIMUM", isUpper: true);
+        isReadable &= CheckBound(reader, writer, "exclusiveMinimum", "EXCLUSIVE_MINIMUM", isUpper: false);
 
         // In draft 4, these keywords are booleans that make a bound exclusive.
         isReadable &= CheckFlagNotAdded(reader, writer, "exclusiveMaximum", "EXCLUSIVE_MAXIMUM_ADDED");
@@ -229,10 +229,10 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         return null;
     }
 
-    private bool ReadsEnum(JsonSchemaNode reader, JsonSchemaNode writer)
+    private bool CheckEnum(JsonSchemaNode reader, JsonSchemaNode writer)
     {
-        var readerValues = reader.Json["enum"]!.Items.Select(_identity.Of).ToHashSet();
-        var writerValues = writer.Json["enum"]!.Items.Select(_identity.Of).ToHashSet();
+        var readerValues = reader.Json["enum"]!.Items.Select(_identity.GetOrAssignNumber).ToHashSet();
+        var writerValues = writer.Json["enum"]!.Items.Select(_identity.GetOrAssignNumber).ToHashSet();
         if (writerValues.IsSubsetOf(readerValues))
         {
             return true;
@@ -242,7 +242,7 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         return ReportChange(change, "enum");
     }
 
-    private bool ReadsCombined(JsonSchemaNode reader, JsonSchemaNode writer)
+    private bool CheckCombinations(JsonSchemaNode reader, JsonSchemaNode writer)
     {
         var readerParts = GetDistinctParts(reader);
         var writerParts = GetDistinctParts(writer);
@@ -262,7 +262,7 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
             isReadable = ReportChange("SUM_TYPE_NARROWED");
         }
 
-        if (Matches(readerParts, writerParts) != Math.Min(readerParts.Count, writerParts.Count))
+        if (CountMatchedParts(readerParts, writerParts) != Math.Min(readerParts.Count, writerParts.Count))
         {
             return ReportChange("COMBINED_TYPE_SUBSCHEMAS_CHANGED");
         }
@@ -290,10 +290,10 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
     }
 
     private List<JsonSchemaNode> GetDistinctParts(JsonSchemaNode node) =>
-        [.. node.Parts.DistinctBy(part => (part.Kind, part.IsInteger, _identity.Of(part.Json)))];
+        [.. node.Parts.DistinctBy(part => (part.Kind, part.IsInteger, _identity.GetOrAssignNumber(part.Json)))];
 
     /// <summary>The size of the maximum bipartite matching that pairs each writer's part with a different reader's part that can read it.</summary>
-    private int Matches(List<JsonSchemaNode> readers, List<JsonSchemaNode> writers)
+    private int CountMatchedParts(List<JsonSchemaNode> readers, List<JsonSchemaNode> writers)
     {
         var writerByReader = new int?[readers.Count];
         var matches = 0;
@@ -312,7 +312,7 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
             for (var i = 0; i < readers.Count; i++)
             {
                 var reader = readers[i];
-                if (triedReaders.Contains(i) || !Silently(() => Reads(reader, writers[writer])))
+                if (triedReaders.Contains(i) || !CheckSilently(() => CheckReadable(reader, writers[writer])))
                 {
                     continue;
                 }
@@ -330,21 +330,21 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         }
     }
 
-    private bool ReadsObject(JsonSchemaNode reader, JsonSchemaNode writer)
+    private bool CheckObject(JsonSchemaNode reader, JsonSchemaNode writer)
     {
         var required = GetRequiredNames(reader);
         var isReadable = CheckNewlyRequiredProperties(reader, writer, required);
         foreach (var name in GetProperties(writer).Keys.Union(GetProperties(reader).Keys))
         {
             var isRequired = required.Contains(name);
-            isReadable &= Within($"properties/{name}", () => CheckProperty(reader, writer, name, isRequired));
+            isReadable &= CheckAtPath($"properties/{name}", () => CheckProperty(reader, writer, name, isRequired));
         }
 
-        isReadable &= Within("dependencies", () => ReadsDependencies(reader, writer));
-        isReadable &= ReadsRest(reader, writer, "additionalProperties", "ADDITIONAL_PROPERTIES", check.Lenient);
-        isReadable &= ReadsRest(reader, writer, "unevaluatedProperties", "UNEVALUATED_PROPERTIES", check.Lenient);
-        isReadable &= ReadsBound(reader, writer, "maxProperties", "MAX_PROPERTIES", isUpper: true);
-        isReadable &= ReadsBound(reader, writer, "minProperties", "MIN_PROPERTIES", isUpper: false);
+        isReadable &= CheckAtPath("dependencies", () => CheckDependencies(reader, writer));
+        isReadable &= CheckUndeclaredContent(reader, writer, "additionalProperties", "ADDITIONAL_PROPERTIES", check.Lenient);
+        isReadable &= CheckUndeclaredContent(reader, writer, "unevaluatedProperties", "UNEVALUATED_PROPERTIES", check.Lenient);
+        isReadable &= CheckBound(reader, writer, "maxProperties", "MAX_PROPERTIES", isUpper: true);
+        isReadable &= CheckBound(reader, writer, "minProperties", "MIN_PROPERTIES", isUpper: false);
         return isReadable;
     }
 
@@ -377,28 +377,28 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         var writerProperty = writer.Json["properties"]?[name];
         if (readerProperty == null)
         {
-            return ReadsRemoved(reader, name, writer.At(writerProperty));
+            return CheckRemovedProperty(reader, name, writer.GetNode(writerProperty));
         }
 
         if (writerProperty == null)
         {
             var hasDefault = readerProperty["default"] != null;
-            return ReadsAdded(reader.At(readerProperty), writer, name, isRequired, hasDefault);
+            return CheckAddedProperty(reader.GetNode(readerProperty), writer, name, isRequired, hasDefault);
         }
 
-        return Reads(reader.At(readerProperty), writer.At(writerProperty));
+        return CheckReadable(reader.GetNode(readerProperty), writer.GetNode(writerProperty));
     }
 
-    private bool ReadsRemoved(JsonSchemaNode reader, string name, JsonSchemaNode removed)
+    private bool CheckRemovedProperty(JsonSchemaNode reader, string name, JsonSchemaNode removed)
     {
         if (IsOpenObject(reader))
         {
             return true;
         }
 
-        if (RestOf(reader, name) is { } undeclared)
+        if (FindUndeclaredPropertySchema(reader, name) is { } undeclared)
         {
-            if (!Reads(undeclared, removed) && !check.Lenient)
+            if (!CheckReadable(undeclared, removed) && !check.Lenient)
             {
                 return ReportChange("PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL");
             }
@@ -411,7 +411,7 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         return true;
     }
 
-    private bool ReadsAdded(JsonSchemaNode added, JsonSchemaNode writer, string name, bool isRequired, bool hasDefault)
+    private bool CheckAddedProperty(JsonSchemaNode added, JsonSchemaNode writer, string name, bool isRequired, bool hasDefault)
     {
         if (IsOpenObject(writer))
         {
@@ -419,7 +419,7 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         }
 
         var isReadable = true;
-        if (RestOf(writer, name) is { } undeclared && !Reads(added, undeclared) && !check.Lenient)
+        if (FindUndeclaredPropertySchema(writer, name) is { } undeclared && !CheckReadable(added, undeclared) && !check.Lenient)
         {
             isReadable = ReportChange("PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL");
         }
@@ -464,49 +464,49 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         var patterns = node.Json["patternProperties"];
         if (node.Json["additionalProperties"] is { } additional)
         {
-            return node.At(additional).Kind == JsonSchemaKind.Any && patterns == null;
+            return node.GetNode(additional).Kind == JsonSchemaKind.Any && patterns == null;
         }
 
-        var unevaluated = node.At(node.Json["unevaluatedProperties"]);
+        var unevaluated = node.GetNode(node.Json["unevaluatedProperties"]);
         return unevaluated.Kind == JsonSchemaKind.Any && patterns is not { Members.Count: > 0 };
     }
 
     /// <summary>Whether every item without a schema of its own is accepted.</summary>
     private static bool IsOpenArray(JsonSchemaNode node)
     {
-        var undeclared = node.At(AdditionalItems(node) ?? node.Json["unevaluatedItems"]);
+        var undeclared = node.GetNode(FindAdditionalItemsSchema(node) ?? node.Json["unevaluatedItems"]);
         return undeclared.Kind == JsonSchemaKind.Any;
     }
 
     /// <summary>The schema for a property that has no schema of its own; null if such a property is refused or may have any value.</summary>
-    private JsonSchemaNode? RestOf(JsonSchemaNode node, string name)
+    private JsonSchemaNode? FindUndeclaredPropertySchema(JsonSchemaNode node, string name)
     {
         var patterns = node.Json["patternProperties"]?.Members;
-        var patternSchema = patterns?.FirstOrDefault(member => IsMatch(member.Key, name)).Value;
+        var patternSchema = patterns?.FirstOrDefault(member => IsPatternMatch(member.Key, name)).Value;
         if (patternSchema != null)
         {
-            return node.At(patternSchema);
+            return node.GetNode(patternSchema);
         }
 
-        var undeclared = node.At(node.Json["additionalProperties"] ?? node.Json["unevaluatedProperties"]);
+        var undeclared = node.GetNode(node.Json["additionalProperties"] ?? node.Json["unevaluatedProperties"]);
         return undeclared.Kind is JsonSchemaKind.Any or JsonSchemaKind.Nothing ? null : undeclared;
     }
 
-    private bool IsMatch(string pattern, string name)
+    private bool IsPatternMatch(string pattern, string name)
     {
         if (!_patterns.TryGetValue(pattern, out var regex))
         {
-            regex = Compile(pattern);
+            regex = CompilePattern(pattern);
             _patterns[pattern] = regex;
         }
 
-        if (_matching.Elapsed > MaxMatching)
+        if (_matchingTime.Elapsed > MaxMatchingTime)
         {
             // The total time is limited too: each match is short, but there may be one for each pair of a pattern and a name.
             throw new TimeoutException();
         }
 
-        _matching.Start();
+        _matchingTime.Start();
         try
         {
             return regex?.IsMatch(name) ?? false;
@@ -518,16 +518,16 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         }
         finally
         {
-            _matching.Stop();
+            _matchingTime.Stop();
         }
     }
 
-    private static Regex? Compile(string pattern)
+    private static Regex? CompilePattern(string pattern)
     {
         try
         {
             // The timeout is needed even without backtracking: the time grows with the name's length times the number of states.
-            return new Regex(pattern, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant, MaxMatching);
+            return new Regex(pattern, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant, MaxMatchingTime);
         }
         catch (NotSupportedException)
         {
@@ -539,7 +539,7 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         }
     }
 
-    private bool ReadsDependencies(JsonSchemaNode reader, JsonSchemaNode writer)
+    private bool CheckDependencies(JsonSchemaNode reader, JsonSchemaNode writer)
     {
         var writerDependencies = GetDependencies(writer);
         var isReadable = true;
@@ -556,7 +556,7 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
             }
             else
             {
-                isReadable &= Within(name, () => Reads(reader.At(readerDependency), writer.At(writerDependency)));
+                isReadable &= CheckAtPath(name, () => CheckReadable(reader.GetNode(readerDependency), writer.GetNode(writerDependency)));
             }
         }
 
@@ -587,7 +587,7 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         .ToDictionary();
 
     /// <summary>Compares the constraints on properties or items that have no schema of their own.</summary>
-    private bool ReadsRest(JsonSchemaNode reader, JsonSchemaNode writer, string keyword, string type, bool isLenient)
+    private bool CheckUndeclaredContent(JsonSchemaNode reader, JsonSchemaNode writer, string keyword, string type, bool isLenient)
     {
         var readerContent = GetKeywordSchema(reader, keyword);
         var writerContent = GetKeywordSchema(writer, keyword);
@@ -598,7 +598,7 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
 
         if (readerContent.Kind != JsonSchemaKind.Nothing && writerContent.Kind != JsonSchemaKind.Any)
         {
-            return Within(keyword, () => Reads(readerContent, writerContent));
+            return CheckAtPath(keyword, () => CheckReadable(readerContent, writerContent));
         }
 
         if (isLenient)
@@ -612,26 +612,26 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
 
     private static JsonSchemaNode GetKeywordSchema(JsonSchemaNode node, string keyword)
     {
-        var schema = keyword == "additionalItems" ? AdditionalItems(node) : node.Json[keyword];
-        return node.At(schema);
+        var schema = keyword == "additionalItems" ? FindAdditionalItemsSchema(node) : node.Json[keyword];
+        return node.GetNode(schema);
     }
 
-    private bool ReadsArray(JsonSchemaNode reader, JsonSchemaNode writer)
+    private bool CheckArray(JsonSchemaNode reader, JsonSchemaNode writer)
     {
-        var isReadable = Within("items", () => ReadsItems(reader, writer));
+        var isReadable = CheckAtPath("items", () => CheckItemsSchema(reader, writer));
         var tupleLength = Math.Max(GetTupleItems(reader).Count, GetTupleItems(writer).Count);
         foreach (var index in Enumerable.Range(0, tupleLength))
         {
             var path = $"items/{index.ToString(CultureInfo.InvariantCulture)}";
-            isReadable &= Within(path, () => CheckTupleItem(reader, writer, index));
+            isReadable &= CheckAtPath(path, () => CheckTupleItem(reader, writer, index));
         }
 
-        isReadable &= ReadsRest(reader, writer, "additionalItems", "ADDITIONAL_ITEMS", isLenient: false);
-        isReadable &= ReadsRest(reader, writer, "unevaluatedItems", "UNEVALUATED_ITEMS", isLenient: false);
-        isReadable &= ReadsBound(reader, writer, "maxItems", "MAX_ITEMS", isUpper: true);
-        isReadable &= ReadsBound(reader, writer, "minItems", "MIN_ITEMS", isUpper: false);
-        isReadable &= ReadsBound(reader, writer, "maxContains", "MAX_CONTAINS", isUpper: true);
-        isReadable &= ReadsBound(reader, writer, "minContains", "MIN_CONTAINS", isUpper: false);
+        isReadable &= CheckUndeclaredContent(reader, writer, "additionalItems", "ADDITIONAL_ITEMS", isLenient: false);
+        isReadable &= CheckUndeclaredContent(reader, writer, "unevaluatedItems", "UNEVALUATED_ITEMS", isLenient: false);
+        isReadable &= CheckBound(reader, writer, "maxItems", "MAX_ITEMS", isUpper: true);
+        isReadable &= CheckBound(reader, writer, "minItems", "MIN_ITEMS", isUpper: false);
+        isReadable &= CheckBound(reader, writer, "maxContains", "MAX_CONTAINS", isUpper: true);
+        isReadable &= CheckBound(reader, writer, "minContains", "MIN_CONTAINS", isUpper: false);
         isReadable &= CheckFlagNotAdded(reader, writer, "uniqueItems", "UNIQUE_ITEMS_ADDED");
         return isReadable;
     }
@@ -640,19 +640,19 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         node.Json["prefixItems"]?.Items ?? node.Json["items"]?.Items ?? [];
 
     /// <summary>Compares the schemas that apply to all items of an array.</summary>
-    private bool ReadsItems(JsonSchemaNode reader, JsonSchemaNode writer)
+    private bool CheckItemsSchema(JsonSchemaNode reader, JsonSchemaNode writer)
     {
-        if (AllItems(reader) is not { } readerItems)
+        if (FindItemsSchema(reader) is not { } readerItems)
         {
             return true;
         }
 
-        if (AllItems(writer) is { } writerItems)
+        if (FindItemsSchema(writer) is { } writerItems)
         {
-            return Reads(reader.At(readerItems), writer.At(writerItems));
+            return CheckReadable(reader.GetNode(readerItems), writer.GetNode(writerItems));
         }
 
-        if (reader.At(readerItems).Kind != JsonSchemaKind.Any)
+        if (reader.GetNode(readerItems).Kind != JsonSchemaKind.Any)
         {
             return ReportChange("SCHEMA_ADDED");
         }
@@ -666,27 +666,27 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         var writerItems = GetTupleItems(writer);
         if (index >= readerItems.Count)
         {
-            return RestReadsItem(reader, writer.At(writerItems[index]));
+            return CheckRemovedTupleItem(reader, writer.GetNode(writerItems[index]));
         }
 
         if (index >= writerItems.Count)
         {
-            return ItemReadsRest(reader.At(readerItems[index]), writer);
+            return CheckAddedTupleItem(reader.GetNode(readerItems[index]), writer);
         }
 
-        return Reads(reader.At(readerItems[index]), writer.At(writerItems[index]));
+        return CheckReadable(reader.GetNode(readerItems[index]), writer.GetNode(writerItems[index]));
     }
 
-    private bool RestReadsItem(JsonSchemaNode reader, JsonSchemaNode removed)
+    private bool CheckRemovedTupleItem(JsonSchemaNode reader, JsonSchemaNode removed)
     {
         if (IsOpenArray(reader))
         {
             return true;
         }
 
-        if (RestOfItems(reader) is { } undeclared)
+        if (FindUndeclaredItemSchema(reader) is { } undeclared)
         {
-            if (!Reads(reader.At(undeclared), removed))
+            if (!CheckReadable(reader.GetNode(undeclared), removed))
             {
                 return ReportChange("ITEM_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL");
             }
@@ -699,7 +699,7 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         return true;
     }
 
-    private bool ItemReadsRest(JsonSchemaNode added, JsonSchemaNode writer)
+    private bool CheckAddedTupleItem(JsonSchemaNode added, JsonSchemaNode writer)
     {
         if (IsOpenArray(writer))
         {
@@ -708,7 +708,7 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
                 return ReportChange("ITEM_ADDED_TO_OPEN_CONTENT_MODEL");
             }
         }
-        else if (RestOfItems(writer) is { } undeclared && !Reads(added, writer.At(undeclared)))
+        else if (FindUndeclaredItemSchema(writer) is { } undeclared && !CheckReadable(added, writer.GetNode(undeclared)))
         {
             return ReportChange("ITEM_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL");
         }
@@ -716,14 +716,14 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         return true;
     }
 
-    private static JsonData? AllItems(JsonSchemaNode node)
+    private static JsonData? FindItemsSchema(JsonSchemaNode node)
     {
         var isTuple = node.Json["prefixItems"] != null || node.Json["items"] is { Kind: JsonKind.Array };
         return isTuple ? null : node.Json["items"];
     }
 
     /// <summary>The schema of the items after a tuple. Since draft 2020-12, its keyword is <c>items</c>.</summary>
-    private static JsonData? AdditionalItems(JsonSchemaNode node)
+    private static JsonData? FindAdditionalItemsSchema(JsonSchemaNode node)
     {
         if (node.Json["prefixItems"] != null)
         {
@@ -734,15 +734,15 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
     }
 
     /// <summary>The schema for the items after a tuple; null if there is no such schema, or if such items are refused.</summary>
-    private static JsonData? RestOfItems(JsonSchemaNode node)
+    private static JsonData? FindUndeclaredItemSchema(JsonSchemaNode node)
     {
-        var schema = AdditionalItems(node) ?? node.Json["unevaluatedItems"];
+        var schema = FindAdditionalItemsSchema(node) ?? node.Json["unevaluatedItems"];
         return schema is { IsFalse: false } ? schema : null;
     }
 
     /// <returns>Always false.</returns>
-    private bool ReportChange(string type, string relativePath) => Within(relativePath, () => ReportChange(type));
+    private bool ReportChange(string type, string relativePath) => CheckAtPath(relativePath, () => ReportChange(type));
 
     /// <returns>Always false.</returns>
-    private bool ReportChange(string type) => Fail(path => JsonSchemaProblems.Describe(type, path, check));
+    private bool ReportChange(string type) => ReportProblem(path => JsonSchemaProblems.Describe(type, path, check));
 }

@@ -12,26 +12,26 @@ namespace Milena.Schemas;
 /// </remarks>
 internal sealed class JsonSchemaDocument
 {
-    private const string Base = "mem://input/";
+    private const string RootUri = "mem://input/";
 
-    private static readonly string[] Types = ["string", "number", "integer", "boolean", "null", "object", "array"];
-    private static readonly string[] Schemas =
+    private static readonly string[] TypeNames = ["string", "number", "integer", "boolean", "null", "object", "array"];
+    private static readonly string[] SchemaKeywords =
     [
         "additionalProperties", "additionalItems", "unevaluatedItems", "unevaluatedProperties", "propertyNames",
         "not", "if", "then", "else", "contains", "contentSchema",
     ];
 
-    private static readonly string[] SchemaMaps = ["properties", "patternProperties", "$defs", "definitions", "dependentSchemas"];
-    private static readonly string[] SchemaLists = ["allOf", "anyOf", "oneOf", "prefixItems"];
-    private static readonly string[] Counts =
+    private static readonly string[] SchemaMapKeywords = ["properties", "patternProperties", "$defs", "definitions", "dependentSchemas"];
+    private static readonly string[] SchemaListKeywords = ["allOf", "anyOf", "oneOf", "prefixItems"];
+    private static readonly string[] CountKeywords =
         ["maxLength", "minLength", "maxItems", "minItems", "maxProperties", "minProperties", "maxContains", "minContains"];
 
-    private static readonly string[] Texts = ["$id", "$ref", "$anchor", "$dynamicAnchor", "$dynamicRef", "pattern", "title", "$schema"];
+    private static readonly string[] StringKeywords = ["$id", "$ref", "$anchor", "$dynamicAnchor", "$dynamicRef", "pattern", "title", "$schema"];
 
     private static readonly (string Keyword, JsonSchemaKind Kind)[] CombiningKeywords =
         [("allOf", JsonSchemaKind.AllOf), ("anyOf", JsonSchemaKind.AnyOf), ("oneOf", JsonSchemaKind.OneOf)];
 
-    private static readonly (JsonSchemaKind Kind, string[] Keywords)[] Hints =
+    private static readonly (JsonSchemaKind Kind, string[] Keywords)[] KeywordsByImpliedType =
     [
         (JsonSchemaKind.String, ["minLength", "maxLength", "pattern"]),
         (JsonSchemaKind.Number, ["minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf"]),
@@ -42,13 +42,13 @@ internal sealed class JsonSchemaDocument
     ];
 
     private readonly Dictionary<string, JsonData> _resources = [];
-    private readonly Dictionary<JsonData, string> _bases = new(ReferenceEqualityComparer.Instance);
+    private readonly Dictionary<JsonData, string> _baseUris = new(ReferenceEqualityComparer.Instance);
     private readonly ConcurrentDictionary<JsonData, JsonSchemaNode> _nodes = new(ReferenceEqualityComparer.Instance);
     private readonly Dictionary<JsonData, JsonData> _targets = new(ReferenceEqualityComparer.Instance);
     private readonly Dictionary<JsonData, JsonData> _dynamicTargets = new(ReferenceEqualityComparer.Instance);
 
     // The schemas whose references are not resolved yet. A queue, because resolving a reference may find more such schemas.
-    private readonly Queue<JsonData> _referring = [];
+    private readonly Queue<JsonData> _unresolved = [];
     private readonly bool _isStrict;
     private readonly bool _hidesSiblings;
 
@@ -60,23 +60,23 @@ internal sealed class JsonSchemaDocument
         _hidesSiblings = !isAfterDraft7;
         foreach (var (name, schema) in references)
         {
-            var uri = Absolute(Base, name);
+            var uri = ToAbsoluteUri(RootUri, name);
             _resources.TryAdd(name, schema);
             _resources.TryAdd(uri, schema);
-            Visit(schema, uri, "");
+            VisitSchema(schema, uri, "");
         }
 
         // Set only now, so that the referenced schemas above are read leniently.
         _isStrict = isStrict;
-        _resources[Base] = root;
-        Visit(root, Base, "");
-        while (_referring.TryDequeue(out var schema))
+        _resources[RootUri] = root;
+        VisitSchema(root, RootUri, "");
+        while (_unresolved.TryDequeue(out var schema))
         {
             FollowReference(schema);
             FollowDynamicReference(schema);
         }
 
-        Root = NodeOf(root);
+        Root = GetOrCreateNode(root);
     }
 
     public JsonSchemaNode Root { get; }
@@ -85,16 +85,16 @@ internal sealed class JsonSchemaDocument
     public bool HidesSiblings => _hidesSiblings;
 
     /// <summary>The target of a schema's <c>$ref</c>; null if it has no <c>$ref</c>.</summary>
-    public JsonData? TargetOf(JsonData schema) => _targets.GetValueOrDefault(schema);
+    public JsonData? FindReferenceTarget(JsonData schema) => _targets.GetValueOrDefault(schema);
 
     /// <summary>
     /// The target of a schema's <c>$dynamicRef</c> or <c>$recursiveRef</c>. It is resolved statically, to the anchor in the schema itself.
     /// </summary>
-    public JsonData? DynamicTargetOf(JsonData schema) => _dynamicTargets.GetValueOrDefault(schema);
+    public JsonData? FindDynamicTarget(JsonData schema) => _dynamicTargets.GetValueOrDefault(schema);
 
-    public JsonSchemaNode NodeOf(JsonData schema) => _nodes.GetOrAdd(schema, Read);
+    public JsonSchemaNode GetOrCreateNode(JsonData schema) => _nodes.GetOrAdd(schema, CreateNode);
 
-    private static string Absolute(string baseUri, string reference)
+    private static string ToAbsoluteUri(string baseUri, string reference)
     {
         if (Uri.TryCreate(baseUri, UriKind.Absolute, out var parsedBase) && Uri.TryCreate(parsedBase, reference, out var uri))
         {
@@ -105,19 +105,19 @@ internal sealed class JsonSchemaDocument
     }
 
     /// <summary>Collects the identifiers of a schema and its subschemas, and checks that the values of keywords have the right form.</summary>
-    private void Visit(JsonData schema, string baseUri, string path)
+    private void VisitSchema(JsonData schema, string baseUri, string path)
     {
         if (schema.Kind != JsonKind.Object)
         {
-            Check(schema.Kind == JsonKind.Boolean, path, "is no schema: neither an object nor true or false");
+            RequireIfStrict(schema.Kind == JsonKind.Boolean, path, "is no schema: neither an object nor true or false");
             return;
         }
 
         baseUri = RegisterId(schema, baseUri);
-        _bases[schema] = baseUri;
-        if (schema.TextOf("$ref") != null || DynamicReferenceOf(schema) != null)
+        _baseUris[schema] = baseUri;
+        if (schema.TextOf("$ref") != null || GetDynamicReference(schema) != null)
         {
-            _referring.Enqueue(schema);
+            _unresolved.Enqueue(schema);
         }
 
         foreach (var anchor in new[] { schema.TextOf("$anchor"), schema.TextOf("$dynamicAnchor") })
@@ -129,34 +129,34 @@ internal sealed class JsonSchemaDocument
         {
             var keywordPath = $"{path}/{keyword}";
             var isSingleItemsSchema = keyword == "items" && value.Kind != JsonKind.Array;
-            if (Schemas.Contains(keyword) || isSingleItemsSchema)
+            if (SchemaKeywords.Contains(keyword) || isSingleItemsSchema)
             {
-                Visit(value, baseUri, keywordPath);
+                VisitSchema(value, baseUri, keywordPath);
             }
-            else if (SchemaLists.Contains(keyword) || keyword == "items")
+            else if (SchemaListKeywords.Contains(keyword) || keyword == "items")
             {
                 var hasEnoughItems = value.Items.Count > 0 || keyword == "items";
-                Check(value.Kind == JsonKind.Array && hasEnoughItems, keywordPath, "is no list of schemas");
+                RequireIfStrict(value.Kind == JsonKind.Array && hasEnoughItems, keywordPath, "is no list of schemas");
                 for (var i = 0; i < value.Items.Count; i++)
                 {
-                    Visit(value.Items[i], baseUri, $"{keywordPath}/{i.ToString(CultureInfo.InvariantCulture)}");
+                    VisitSchema(value.Items[i], baseUri, $"{keywordPath}/{i.ToString(CultureInfo.InvariantCulture)}");
                 }
             }
-            else if (SchemaMaps.Contains(keyword) || keyword == "dependencies")
+            else if (SchemaMapKeywords.Contains(keyword) || keyword == "dependencies")
             {
-                Check(value.Kind == JsonKind.Object, keywordPath, "is no object of schemas");
+                RequireIfStrict(value.Kind == JsonKind.Object, keywordPath, "is no object of schemas");
                 foreach (var (name, member) in value.Members)
                 {
                     var isListOfNames = keyword == "dependencies" && member.Kind == JsonKind.Array;
                     if (!isListOfNames)
                     {
-                        Visit(member, baseUri, $"{keywordPath}/{name}");
+                        VisitSchema(member, baseUri, $"{keywordPath}/{name}");
                     }
                 }
             }
             else
             {
-                CheckValue(keyword, value, keywordPath);
+                CheckKeywordValue(keyword, value, keywordPath);
             }
         }
     }
@@ -173,52 +173,52 @@ internal sealed class JsonSchemaDocument
             return outerBaseUri;
         }
 
-        var uri = Absolute(outerBaseUri, id);
+        var uri = ToAbsoluteUri(outerBaseUri, id);
         var uriWithoutFragment = uri.Split('#')[0];
         _resources.TryAdd(uri.TrimEnd('#'), schema);
         _resources.TryAdd(uriWithoutFragment, schema);
         return uriWithoutFragment;
     }
 
-    private void CheckValue(string keyword, JsonData value, string path)
+    private void CheckKeywordValue(string keyword, JsonData value, string path)
     {
         if (keyword == "type")
         {
             var names = value.Kind == JsonKind.Array ? value.Items : [value];
-            var areAllTypeNames = names.All(name => name.Kind == JsonKind.Text && Types.Contains(name.Text));
-            Check(names.Count > 0 && areAllTypeNames, path, "names no type of JSON Schema");
+            var areAllTypeNames = names.All(name => name.Kind == JsonKind.Text && TypeNames.Contains(name.Text));
+            RequireIfStrict(names.Count > 0 && areAllTypeNames, path, "names no type of JSON Schema");
         }
-        else if (Counts.Contains(keyword))
+        else if (CountKeywords.Contains(keyword))
         {
-            Check(NumberOf(value) >= 0, path, "is no count");
+            RequireIfStrict(ReadNumber(value) >= 0, path, "is no count");
         }
         else if (keyword is "maximum" or "minimum")
         {
-            Check(value.Kind == JsonKind.Number, path, "is no number");
+            RequireIfStrict(value.Kind == JsonKind.Number, path, "is no number");
         }
         else if (keyword == "multipleOf")
         {
-            Check(NumberOf(value) > 0, path, "is no number above 0");
+            RequireIfStrict(ReadNumber(value) > 0, path, "is no number above 0");
         }
-        else if (Texts.Contains(keyword))
+        else if (StringKeywords.Contains(keyword))
         {
-            Check(value.Kind == JsonKind.Text, path, "is no string");
+            RequireIfStrict(value.Kind == JsonKind.Text, path, "is no string");
         }
         else if (keyword == "enum")
         {
-            Check(value.Kind == JsonKind.Array, path, "is no array");
+            RequireIfStrict(value.Kind == JsonKind.Array, path, "is no array");
         }
         else if (keyword == "required")
         {
             var isListOfNames = value.Kind == JsonKind.Array && value.Items.All(name => name.Kind == JsonKind.Text);
-            Check(value.Kind == JsonKind.Boolean || isListOfNames, path, "is no array of strings");
+            RequireIfStrict(value.Kind == JsonKind.Boolean || isListOfNames, path, "is no array of strings");
         }
     }
 
-    public static double? NumberOf(JsonData? value) =>
+    public static double? ReadNumber(JsonData? value) =>
         value is { Kind: JsonKind.Number } ? double.Parse(value.Text, CultureInfo.InvariantCulture) : null;
 
-    private void Check(bool isValid, string path, string reason)
+    private void RequireIfStrict(bool isValid, string path, string reason)
     {
         if (!isValid && _isStrict)
         {
@@ -243,7 +243,7 @@ internal sealed class JsonSchemaDocument
                 throw new InvalidSchemaException($"The reference '{reference}' leads to itself.");
             }
 
-            target = _targets.GetValueOrDefault(target) ?? Find(reference, _bases[target]);
+            target = _targets.GetValueOrDefault(target) ?? ResolveReference(reference, _baseUris[target]);
         }
 
         foreach (var link in chain)
@@ -255,21 +255,21 @@ internal sealed class JsonSchemaDocument
     /// <summary>Whether a schema with <c>$ref</c> has no other keyword that counts.</summary>
     private bool IsOnlyReference(JsonData schema) => _hidesSiblings || schema.Members.Count == 1;
 
-    private static string? DynamicReferenceOf(JsonData schema) => schema.TextOf("$dynamicRef") ?? schema.TextOf("$recursiveRef");
+    private static string? GetDynamicReference(JsonData schema) => schema.TextOf("$dynamicRef") ?? schema.TextOf("$recursiveRef");
 
     private void FollowDynamicReference(JsonData schema)
     {
-        if (DynamicReferenceOf(schema) is { } reference)
+        if (GetDynamicReference(schema) is { } reference)
         {
             // Registries accept a dynamic reference that has no target. Such a reference accepts every value.
-            _dynamicTargets[schema] = TryFind(reference, _bases[schema]) ?? JsonData.True;
+            _dynamicTargets[schema] = ResolveReferenceOrNull(reference, _baseUris[schema]) ?? JsonData.True;
         }
     }
 
-    private JsonData Find(string reference, string baseUri) =>
-        TryFind(reference, baseUri) ?? throw new InvalidSchemaException($"The reference '{reference}' leads nowhere.");
+    private JsonData ResolveReference(string reference, string baseUri) =>
+        ResolveReferenceOrNull(reference, baseUri) ?? throw new InvalidSchemaException($"The reference '{reference}' leads nowhere.");
 
-    private JsonData? TryFind(string reference, string baseUri)
+    private JsonData? ResolveReferenceOrNull(string reference, string baseUri)
     {
         // The meta-schemas of json-schema.org are not among the references. They accept almost everything, so treat them as the schema true.
         if (reference.StartsWith("http://json-schema.org/", StringComparison.Ordinal)
@@ -279,7 +279,7 @@ internal sealed class JsonSchemaDocument
         }
 
         var parts = reference.Split('#', 2);
-        var uri = parts[0].Length == 0 ? baseUri : Absolute(baseUri, parts[0]);
+        var uri = parts[0].Length == 0 ? baseUri : ToAbsoluteUri(baseUri, parts[0]);
         var resource = _resources.GetValueOrDefault(uri) ?? _resources.GetValueOrDefault(parts[0])
             ?? _resources.GetValueOrDefault(parts[0].Replace("./", "", StringComparison.Ordinal));
         if (resource == null)
@@ -291,19 +291,19 @@ internal sealed class JsonSchemaDocument
         var target = fragment switch
         {
             "" => resource,
-            ['/', ..] => Point(resource, fragment),
+            ['/', ..] => FollowJsonPointer(resource, fragment),
             _ => _resources.GetValueOrDefault($"{uri}#{fragment}"),
         };
-        if (target?.Kind == JsonKind.Object && !_bases.ContainsKey(target))
+        if (target?.Kind == JsonKind.Object && !_baseUris.ContainsKey(target))
         {
             // The target was not visited as a schema yet, for example because it is under a keyword of another specification.
-            Visit(target, _bases.GetValueOrDefault(resource, uri), fragment);
+            VisitSchema(target, _baseUris.GetValueOrDefault(resource, uri), fragment);
         }
 
         return target;
     }
 
-    private static JsonData? Point(JsonData resource, string pointer)
+    private static JsonData? FollowJsonPointer(JsonData resource, string pointer)
     {
         var current = resource;
         foreach (var escaped in pointer[1..].Split('/'))
@@ -343,7 +343,7 @@ internal sealed class JsonSchemaDocument
         };
     }
 
-    private JsonSchemaNode Read(JsonData schema)
+    private JsonSchemaNode CreateNode(JsonData schema)
     {
         if (schema.Kind != JsonKind.Object)
         {
@@ -357,10 +357,10 @@ internal sealed class JsonSchemaDocument
             var target = _targets[schema];
             if (IsOnlyReference(schema))
             {
-                return NodeOf(target);
+                return GetOrCreateNode(target);
             }
 
-            constraints.Add(new JsonSchemaNode(this, JsonSchemaKind.AllOf, schema, parts: () => [NodeOf(target)]));
+            constraints.Add(new JsonSchemaNode(this, JsonSchemaKind.AllOf, schema, parts: () => [GetOrCreateNode(target)]));
         }
 
         AddKeywordConstraints(schema, constraints);
@@ -379,7 +379,7 @@ internal sealed class JsonSchemaDocument
         {
             if (schema[keyword] is { Kind: JsonKind.Array } list)
             {
-                constraints.Add(new JsonSchemaNode(this, kind, schema, parts: () => [.. list.Items.Select(NodeOf)]));
+                constraints.Add(new JsonSchemaNode(this, kind, schema, parts: () => [.. list.Items.Select(GetOrCreateNode)]));
             }
         }
 
@@ -395,7 +395,7 @@ internal sealed class JsonSchemaDocument
 
         if (schema["not"] is { } rejected)
         {
-            constraints.Add(new JsonSchemaNode(this, JsonSchemaKind.Not, schema, parts: () => [NodeOf(rejected)]));
+            constraints.Add(new JsonSchemaNode(this, JsonSchemaKind.Not, schema, parts: () => [GetOrCreateNode(rejected)]));
         }
 
         if (schema["if"] != null)
@@ -409,28 +409,28 @@ internal sealed class JsonSchemaDocument
         if (schema["type"] is { Kind: JsonKind.Array } types)
         {
             constraints.Add(new JsonSchemaNode(
-                this, JsonSchemaKind.AnyOf, schema, parts: () => [.. types.Items.Select(type => OfType(type.Text, schema))]));
+                this, JsonSchemaKind.AnyOf, schema, parts: () => [.. types.Items.Select(type => CreateTypeNode(type.Text, schema))]));
         }
         else if (schema.TextOf("type") is { } type)
         {
-            constraints.Add(OfType(type, schema));
+            constraints.Add(CreateTypeNode(type, schema));
         }
         else
         {
             // Without "type", each keyword implies the type that it applies to.
-            var impliedTypes = Hints.Where(implied => implied.Keywords.Any(schema.Members.ContainsKey));
+            var impliedTypes = KeywordsByImpliedType.Where(implied => implied.Keywords.Any(schema.Members.ContainsKey));
             constraints.AddRange(impliedTypes.Select(implied => new JsonSchemaNode(this, implied.Kind, schema)));
         }
     }
 
-    private JsonSchemaNode OfType(string type, JsonData schema)
+    private JsonSchemaNode CreateTypeNode(string type, JsonData schema)
     {
         if (type == "integer")
         {
             return new JsonSchemaNode(this, JsonSchemaKind.Number, schema, isInteger: true);
         }
 
-        var kind = Types.Contains(type) ? Enum.Parse<JsonSchemaKind>(type, ignoreCase: true) : JsonSchemaKind.Any;
+        var kind = TypeNames.Contains(type) ? Enum.Parse<JsonSchemaKind>(type, ignoreCase: true) : JsonSchemaKind.Any;
         return new JsonSchemaNode(this, kind, schema);
     }
 }

@@ -47,10 +47,10 @@ internal sealed class JsonSchemaNode(
     public JsonRule Rule => _rule ??= JsonRules.Read(document, Json);
 
     /// <summary>The node of a schema in the same document. For null, which means a missing keyword, the node accepts every value.</summary>
-    public JsonSchemaNode At(JsonData? schema) => document.NodeOf(schema ?? JsonData.True);
+    public JsonSchemaNode GetNode(JsonData? schema) => document.GetOrCreateNode(schema ?? JsonData.True);
 
     /// <summary>The target of the schema's dynamic reference. Null if it has none, or if this is only one of the schema's constraints.</summary>
-    public JsonData? DynamicTarget => document.DynamicTargetOf(Json) is { } target && At(Json) == this ? target : null;
+    public JsonData? DynamicTarget => document.FindDynamicTarget(Json) is { } target && GetNode(Json) == this ? target : null;
 
     public bool IsCombined => Kind >= JsonSchemaKind.AllOf;
 }

@@ -19,7 +19,7 @@ internal static class JsonLocator
             reader.Read();
             foreach (var step in steps)
             {
-                if (!Enter(ref reader, step, out var position))
+                if (!TryMoveToChild(ref reader, step, out var position))
                 {
                     break;
                 }
@@ -42,7 +42,7 @@ internal static class JsonLocator
 
     /// <summary>Moves the reader from the start of an object or array to the start of one of its members or items.</summary>
     /// <param name="position">Where the item, or the name of the member, begins.</param>
-    private static bool Enter(ref Utf8JsonReader reader, string step, out long position)
+    private static bool TryMoveToChild(ref Utf8JsonReader reader, string step, out long position)
     {
         position = 0;
         return reader.TokenType switch

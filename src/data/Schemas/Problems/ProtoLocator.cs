@@ -17,21 +17,21 @@ internal static class ProtoLocator
         {
             var isFieldNumber = step.All(char.IsAsciiDigit);
             var pattern = isFieldNumber ? $@"=\s*{step}\s*[;\[]" : $@"\b(message|oneof|enum)\s+{Regex.Escape(step)}\b";
-            if (FindIn(lines, pattern, from, to, isFieldNumber) is not { } line)
+            if (FindMatchingLine(lines, pattern, from, to, isFieldNumber) is not { } line)
             {
                 break;
             }
 
             deepestLine = line;
             from = line + 1;
-            to = EndOfBlock(lines, line);
+            to = FindEndOfBlock(lines, line);
         }
 
         return deepestLine;
     }
 
     /// <summary>Finds the first matching line. A search for a field number skips nested messages, which have their own numbers.</summary>
-    private static int? FindIn(string[] lines, string pattern, int from, int to, bool isFieldNumber)
+    private static int? FindMatchingLine(string[] lines, string pattern, int from, int to, bool isFieldNumber)
     {
         for (var line = from; line < to; line++)
         {
@@ -42,7 +42,7 @@ internal static class ProtoLocator
 
             if (isFieldNumber && Regex.IsMatch(lines[line], @"^\s*(message|enum)\b.*\{"))
             {
-                line = Math.Max(line, EndOfBlock(lines, line) - 1);
+                line = Math.Max(line, FindEndOfBlock(lines, line) - 1);
             }
         }
 
@@ -50,7 +50,7 @@ internal static class ProtoLocator
     }
 
     /// <returns>The line after the end of the block that begins in the given line.</returns>
-    private static int EndOfBlock(string[] lines, int firstLine)
+    private static int FindEndOfBlock(string[] lines, int firstLine)
     {
         var depth = 0;
         for (var line = firstLine; line < lines.Length; line++)

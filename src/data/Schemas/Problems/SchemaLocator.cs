@@ -7,7 +7,7 @@ internal static class SchemaLocator
     /// <returns>The zero-based line of the path, or of its deepest step that exists; null if the first step is missing.</returns>
     public static int? FindLine(bool isProtobuf, string text, string path)
     {
-        var steps = StepsOf(path);
+        var steps = SplitPath(path);
         if (steps.Length == 0)
         {
             return 0;
@@ -22,5 +22,5 @@ internal static class SchemaLocator
         return isProtobuf ? ProtoLocator.FindLine(text, steps) : JsonLocator.FindLine(text, steps);
     }
 
-    public static string[] StepsOf(string path) => path.TrimStart('#').Split('/', StringSplitOptions.RemoveEmptyEntries);
+    public static string[] SplitPath(string path) => path.TrimStart('#').Split('/', StringSplitOptions.RemoveEmptyEntries);
 }

@@ -15,8 +15,8 @@ internal sealed class ProtoChecks(ProtoFile file, ProtoTypes types)
         {
             foreach (var rpc in service.Rpcs)
             {
-                CheckType(rpc.Request, file.Package, $"{service.Name}.{rpc.Name}");
-                CheckType(rpc.Response, file.Package, $"{service.Name}.{rpc.Name}");
+                CheckTypeIsDefined(rpc.Request, file.Package, $"{service.Name}.{rpc.Name}");
+                CheckTypeIsDefined(rpc.Response, file.Package, $"{service.Name}.{rpc.Name}");
             }
         }
     }
@@ -27,10 +27,10 @@ internal sealed class ProtoChecks(ProtoFile file, ProtoTypes types)
             .Concat(message.Enums.Select(nested => nested.Name))
             .Concat(message.AllFields.Select(field => field.Name))
             .Concat(message.OneOfs.Select(oneOf => oneOf.Name));
-        CheckUnique(names, name => $"The name '{name}' stands twice in {Where(scope)}.");
+        CheckUnique(names, name => $"The name '{name}' stands twice in {DescribeScope(scope)}.");
 
         var numbers = message.AllFields.Select(field => field.Number);
-        CheckUnique(numbers, number => $"Two fields of {Where(scope)} have the number {number}.");
+        CheckUnique(numbers, number => $"Two fields of {DescribeScope(scope)} have the number {number}.");
 
         foreach (var field in message.AllFields)
         {
@@ -51,13 +51,13 @@ internal sealed class ProtoChecks(ProtoFile file, ProtoTypes types)
 
         foreach (var nested in message.MessagesAndGroups)
         {
-            CheckMessage(nested, ProtoTypes.Within(scope, nested.Name));
+            CheckMessage(nested, ProtoTypes.QualifyName(scope, nested.Name));
         }
     }
 
     private void CheckFirstConstant(ProtoEnum type, string? scope)
     {
-        var name = ProtoTypes.Within(scope, type.Name);
+        var name = ProtoTypes.QualifyName(scope, type.Name);
         if (type.Constants.Count == 0)
         {
             throw new InvalidSchemaException($"The enum '{name}' does not begin with a constant.");
@@ -78,13 +78,13 @@ internal sealed class ProtoChecks(ProtoFile file, ProtoTypes types)
             if (range.Name != null && names.Contains(range.Name))
             {
                 throw new InvalidSchemaException(
-                    $"A field of {Where(scope)} uses the name '{range.Name}', which is reserved.");
+                    $"A field of {DescribeScope(scope)} uses the name '{range.Name}', which is reserved.");
             }
 
             if (range.Name == null && FindFirstInRange(numbers, range) is { } number)
             {
                 throw new InvalidSchemaException(
-                    $"A field of {Where(scope)} uses the number {number}, which is reserved.");
+                    $"A field of {DescribeScope(scope)} uses the number {number}, which is reserved.");
             }
         }
     }
@@ -108,24 +108,24 @@ internal sealed class ProtoChecks(ProtoFile file, ProtoTypes types)
         {
             var feature = field.Group == null ? "required" : "a group";
             throw new InvalidSchemaException(
-                $"The field '{field.Name}' of {Where(scope)} is {feature}, which proto3 does not have.");
+                $"The field '{field.Name}' of {DescribeScope(scope)} is {feature}, which proto3 does not have.");
         }
 
         if (field.KeyType != null && !IsValidMapKeyType(field.KeyType))
         {
-            throw new InvalidSchemaException($"The map '{field.Name}' of {Where(scope)} has keys of the type '{field.KeyType}'.");
+            throw new InvalidSchemaException($"The map '{field.Name}' of {DescribeScope(scope)} has keys of the type '{field.KeyType}'.");
         }
 
         if (field.Group == null && !ProtoTypes.Scalars.Contains(field.Type))
         {
-            CheckType(field.Type, scope, $"{scope}.{field.Name}".TrimStart('.'));
+            CheckTypeIsDefined(field.Type, scope, $"{scope}.{field.Name}".TrimStart('.'));
         }
     }
 
     private static bool IsValidMapKeyType(string type) =>
         ProtoTypes.Scalars.Contains(type) && type is not ("float" or "double" or "bytes");
 
-    private void CheckType(string type, string? scope, string place)
+    private void CheckTypeIsDefined(string type, string? scope, string place)
     {
         if (types.Find(type, scope) == null)
         {
@@ -133,7 +133,7 @@ internal sealed class ProtoChecks(ProtoFile file, ProtoTypes types)
         }
     }
 
-    private static string Where(string? scope) => string.IsNullOrEmpty(scope) ? "the file" : $"'{scope}'";
+    private static string DescribeScope(string? scope) => string.IsNullOrEmpty(scope) ? "the file" : $"'{scope}'";
 
     private static void CheckUnique<T>(IEnumerable<T> values, Func<T, string> describe)
     {

@@ -34,19 +34,19 @@ internal sealed class ProtoComparison(
         }
 
         // Every check runs, so that all problems are reported.
-        isReadable &= ReadsFields(reader, writer);
-        isReadable &= ReadsOneOfs(reader, writer);
-        isReadable &= ReadsMessages(reader, writer);
+        isReadable &= CheckFields(reader, writer);
+        isReadable &= CheckOneOfs(reader, writer);
+        isReadable &= CheckNestedMessages(reader, writer);
         return isReadable;
     }
 
-    private bool ReadsMessages(ProtoMessage reader, ProtoMessage writer)
+    private bool CheckNestedMessages(ProtoMessage reader, ProtoMessage writer)
     {
         var readerMessages = reader.Messages.DistinctBy(message => message.Name).ToDictionary(message => message.Name);
         var isReadable = true;
         foreach (var writerMessage in writer.Messages)
         {
-            isReadable &= Within(writerMessage.Name, () => CheckNestedMessage(writerMessage));
+            isReadable &= CheckAtPath(writerMessage.Name, () => CheckNestedMessage(writerMessage));
         }
 
         return isReadable;
@@ -60,14 +60,14 @@ internal sealed class ProtoComparison(
                     path => $"The message at path '{path}' of the {check.Writer} schema is absent from the {check.Reader} one");
             }
 
-            _scopes[readerMessage] = ProtoTypes.Within(_scopes[reader], readerMessage.Name);
-            _scopes[writerMessage] = ProtoTypes.Within(_scopes[writer], writerMessage.Name);
-            return Reads(readerMessage, writerMessage);
+            _scopes[readerMessage] = ProtoTypes.QualifyName(_scopes[reader], readerMessage.Name);
+            _scopes[writerMessage] = ProtoTypes.QualifyName(_scopes[writer], writerMessage.Name);
+            return CheckReadable(readerMessage, writerMessage);
         }
     }
 
     /// <summary>Fields that could be set together in the writer's schema must not exclude each other in the reader's.</summary>
-    private bool ReadsOneOfs(ProtoMessage reader, ProtoMessage writer)
+    private bool CheckOneOfs(ProtoMessage reader, ProtoMessage writer)
     {
         var standaloneNumbers = writer.Fields.Select(field => field.Number).ToHashSet();
         var writerOneOfByNumber = writer.OneOfs
@@ -85,7 +85,7 @@ internal sealed class ProtoComparison(
                 .Count();
             if (movedFields + sourceOneOfs > 1)
             {
-                isReadable = Within(oneOf.Name, () => ReportMoveToOneOf(movedFields));
+                isReadable = CheckAtPath(oneOf.Name, () => ReportMoveToOneOf(movedFields));
             }
         }
 
@@ -108,7 +108,7 @@ internal sealed class ProtoComparison(
                 + $"that the {check.Writer} one may set beside it, so one value would be lost");
     }
 
-    private bool ReadsFields(ProtoMessage reader, ProtoMessage writer)
+    private bool CheckFields(ProtoMessage reader, ProtoMessage writer)
     {
         var readerFields = IndexFieldsByNumber(reader);
         var writerFields = IndexFieldsByNumber(writer);
@@ -122,17 +122,17 @@ internal sealed class ProtoComparison(
             var path = GetFieldPath(oneOf, number);
             if (readerField == null)
             {
-                isReadable &= Within(path, () => CheckRemovedField(writerField, writerOneOf, keptOneOfs));
+                isReadable &= CheckAtPath(path, () => CheckRemovedField(writerField, writerOneOf, keptOneOfs));
             }
             else if (writerField == null)
             {
-                isReadable &= Within(path, () => CheckAddedField(readerField));
+                isReadable &= CheckAtPath(path, () => CheckAddedField(readerField));
             }
             else
             {
                 var scopedReader = new ScopedField(readerField, _scopes[reader]);
                 var scopedWriter = new ScopedField(writerField, _scopes[writer]);
-                isReadable &= Within(path, () => ReadsField(scopedReader, scopedWriter));
+                isReadable &= CheckAtPath(path, () => CheckField(scopedReader, scopedWriter));
             }
         }
 
@@ -209,30 +209,30 @@ internal sealed class ProtoComparison(
                 + $"and data of the {check.Writer} one lacks it");
     }
 
-    private bool ReadsField(ScopedField reader, ScopedField writer)
+    private bool CheckField(ScopedField reader, ScopedField writer)
     {
         if (reader.IsMap != writer.IsMap)
         {
-            return KindChanged();
+            return ReportKindChanged();
         }
 
         if (!reader.IsMap)
         {
             var haveLabels = reader.Field.Label != null && writer.Field.Label != null;
-            return ReadsType(reader, writer, hasLabelChanged: haveLabels && reader.Field.Label != writer.Field.Label);
+            return CheckFieldType(reader, writer, hasLabelChanged: haveLabels && reader.Field.Label != writer.Field.Label);
         }
 
-        var areKeysReadable = ReadsType(reader.ToMapKey(), writer.ToMapKey(), hasLabelChanged: false);
-        var areValuesReadable = ReadsType(reader, writer, hasLabelChanged: false);
+        var areKeysReadable = CheckFieldType(reader.ToMapKey(), writer.ToMapKey(), hasLabelChanged: false);
+        var areValuesReadable = CheckFieldType(reader, writer, hasLabelChanged: false);
         return areKeysReadable && areValuesReadable;
     }
 
-    private bool ReadsType(ScopedField reader, ScopedField writer, bool hasLabelChanged)
+    private bool CheckFieldType(ScopedField reader, ScopedField writer, bool hasLabelChanged)
     {
         var readerType = readerTypes.Find(reader.Field.Type, reader.Scope);
         var writerType = writerTypes.Find(writer.Field.Type, writer.Scope);
-        var readerEncoding = WireKindOf(reader.Field.Type, readerType);
-        var writerEncoding = WireKindOf(writer.Field.Type, writerType);
+        var readerEncoding = GetScalarEncoding(reader.Field.Type, readerType);
+        var writerEncoding = GetScalarEncoding(writer.Field.Type, writerType);
         if (readerEncoding != null && writerEncoding != null)
         {
             return CheckScalars(readerEncoding, writerEncoding, hasLabelChanged);
@@ -240,14 +240,14 @@ internal sealed class ProtoComparison(
 
         if (readerEncoding != null || writerEncoding != null)
         {
-            return KindChanged();
+            return ReportKindChanged();
         }
 
         var readerName = readerType?.LocalName ?? reader.Field.Type;
         var writerName = writerType?.LocalName ?? writer.Field.Type;
         if (readerName != writerName)
         {
-            return TypeChanged();
+            return ReportTypeChanged();
         }
 
         if (readerType?.Message == null || writerType?.Message == null)
@@ -263,9 +263,9 @@ internal sealed class ProtoComparison(
 
         _scopes[readerType.Message] = readerType.FullName;
         _scopes[writerType.Message] = writerType.FullName;
-        if (!Reads(readerType.Message, writerType.Message))
+        if (!CheckReadable(readerType.Message, writerType.Message))
         {
-            return TypeChanged();
+            return ReportTypeChanged();
         }
 
         return true;
@@ -293,7 +293,7 @@ internal sealed class ProtoComparison(
     }
 
     /// <summary>Groups the scalar types that have the same encoding; null for messages.</summary>
-    private static string? WireKindOf(string name, ProtoType? type) => name switch
+    private static string? GetScalarEncoding(string name, ProtoType? type) => name switch
     {
         _ when type?.Enum != null => "number",
         "int32" or "int64" or "uint32" or "uint64" or "bool" => "number",
@@ -305,18 +305,18 @@ internal sealed class ProtoComparison(
         _ => null,
     };
 
-    private bool KindChanged() => ReportChange(
+    private bool ReportKindChanged() => ReportChange(
         "FIELD_KIND_CHANGED",
         path => $"At path '{path}', the {check.Reader} schema has another kind of field than the {check.Writer} one");
 
-    private bool TypeChanged() =>
+    private bool ReportTypeChanged() =>
         ReportChange(
             "FIELD_NAMED_TYPE_CHANGED",
             path => $"The field at path '{path}' holds another message in the {check.Reader} schema than in the {check.Writer} one");
 
     /// <returns>Always false.</returns>
     private bool ReportChange(string type, Func<string, string> describe) =>
-        Fail(path => $"{{errorType:\"{type}\", description:\"{describe(path)}\"}}");
+        ReportProblem(path => $"{{errorType:\"{type}\", description:\"{describe(path)}\"}}");
 
     /// <summary>A field and the full name of its message, which is the scope in which the field's type is looked up.</summary>
     private sealed record ScopedField(ProtoField Field, string Scope)

@@ -10,9 +10,9 @@ namespace Milena.Schemas;
 internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
 {
     public static string WriteBase64(ProtoFile file, ProtoTypes types) =>
-        Convert.ToBase64String(new ProtoDescriptorWriter(file, types).Write().ToByteArray());
+        Convert.ToBase64String(new ProtoDescriptorWriter(file, types).BuildFileDescriptor().ToByteArray());
 
-    private FileDescriptorProto Write()
+    private FileDescriptorProto BuildFileDescriptor()
     {
         var descriptor = new FileDescriptorProto { Name = "default" };
         if (file.Package != null)
@@ -33,10 +33,10 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
         descriptor.Dependency.AddRange(file.Imports.Select(import => import.File));
         descriptor.PublicDependency.AddRange(GetImportIndexes("public"));
         descriptor.WeakDependency.AddRange(GetImportIndexes("weak"));
-        descriptor.Options = Options(new FileOptions(), file.Content.Options);
-        descriptor.MessageType.AddRange(file.Content.Messages.Select(message => Write(message, file.Package)));
-        descriptor.EnumType.AddRange(file.Content.Enums.Select(Write));
-        descriptor.Extension.AddRange(ExtensionsOf(file.Content, file.Package));
+        descriptor.Options = BuildOptions(new FileOptions(), file.Content.Options);
+        descriptor.MessageType.AddRange(file.Content.Messages.Select(message => BuildMessageDescriptor(message, file.Package)));
+        descriptor.EnumType.AddRange(file.Content.Enums.Select(BuildEnumDescriptor));
+        descriptor.Extension.AddRange(BuildExtensions(file.Content, file.Package));
         descriptor.Service.AddRange(file.Services.Select(BuildServiceDescriptor));
         return descriptor;
     }
@@ -49,29 +49,29 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
         var descriptor = new ServiceDescriptorProto
         {
             Name = service.Name,
-            Options = Options(new ServiceOptions(), service.Options),
+            Options = BuildOptions(new ServiceOptions(), service.Options),
         };
         foreach (var rpc in service.Rpcs)
         {
             descriptor.Method.Add(new MethodDescriptorProto
             {
                 Name = rpc.Name,
-                InputType = FullName(rpc.Request, file.Package),
-                OutputType = FullName(rpc.Response, file.Package),
+                InputType = GetQualifiedTypeName(rpc.Request, file.Package),
+                OutputType = GetQualifiedTypeName(rpc.Response, file.Package),
                 ClientStreaming = rpc.RequestStreams,
                 ServerStreaming = rpc.ResponseStreams,
-                Options = Options(new MethodOptions(), rpc.Options),
+                Options = BuildOptions(new MethodOptions(), rpc.Options),
             });
         }
 
         return descriptor;
     }
 
-    private DescriptorProto Write(ProtoMessage message, string? scope)
+    private DescriptorProto BuildMessageDescriptor(ProtoMessage message, string? scope)
     {
-        scope = ProtoTypes.Within(scope, message.Name);
-        var descriptor = new DescriptorProto { Name = message.Name, Options = Options(new MessageOptions(), message.Options) };
-        descriptor.Field.AddRange(message.Fields.Select(field => Write(field, scope)));
+        scope = ProtoTypes.QualifyName(scope, message.Name);
+        var descriptor = new DescriptorProto { Name = message.Name, Options = BuildOptions(new MessageOptions(), message.Options) };
+        descriptor.Field.AddRange(message.Fields.Select(field => BuildFieldDescriptor(field, scope)));
         AddOneOfs(descriptor, message, scope);
         if (file.Syntax == "proto3")
         {
@@ -79,9 +79,9 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
         }
 
         AddMapEntryTypes(descriptor, message, scope);
-        descriptor.NestedType.AddRange(message.MessagesAndGroups.Select(nested => Write(nested, scope)));
-        descriptor.EnumType.AddRange(message.Enums.Select(Write));
-        descriptor.Extension.AddRange(ExtensionsOf(message, scope));
+        descriptor.NestedType.AddRange(message.MessagesAndGroups.Select(nested => BuildMessageDescriptor(nested, scope)));
+        descriptor.EnumType.AddRange(message.Enums.Select(BuildEnumDescriptor));
+        descriptor.Extension.AddRange(BuildExtensions(message, scope));
         AddReservedAndExtensionRanges(descriptor, message);
         return descriptor;
     }
@@ -93,7 +93,7 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
             descriptor.OneofDecl.Add(new OneofDescriptorProto { Name = oneOf.Name });
             foreach (var field in oneOf.Fields)
             {
-                var member = Write(field, scope);
+                var member = BuildFieldDescriptor(field, scope);
                 member.OneofIndex = descriptor.OneofDecl.Count - 1;
                 descriptor.Field.Add(member);
             }
@@ -119,9 +119,9 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
     {
         foreach (var map in message.Fields.Where(field => field.KeyType != null))
         {
-            var entry = new DescriptorProto { Name = EntryOf(map), Options = new MessageOptions { MapEntry = true } };
-            entry.Field.Add(Write(new ProtoField("optional", map.KeyType!, "key", 1, []), scope));
-            entry.Field.Add(Write(new ProtoField("optional", map.Type, "value", 2, []), scope));
+            var entry = new DescriptorProto { Name = GetMapEntryName(map), Options = new MessageOptions { MapEntry = true } };
+            entry.Field.Add(BuildFieldDescriptor(new ProtoField("optional", map.KeyType!, "key", 1, []), scope));
+            entry.Field.Add(BuildFieldDescriptor(new ProtoField("optional", map.Type, "value", 2, []), scope));
             descriptor.NestedType.Add(entry);
         }
     }
@@ -145,14 +145,14 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
             .Select(range => new DescriptorProto.Types.ExtensionRange { Start = range.From, End = range.To + 1 }));
     }
 
-    private EnumDescriptorProto Write(ProtoEnum type)
+    private EnumDescriptorProto BuildEnumDescriptor(ProtoEnum type)
     {
-        var descriptor = new EnumDescriptorProto { Name = type.Name, Options = Options(new EnumOptions(), type.Options) };
+        var descriptor = new EnumDescriptorProto { Name = type.Name, Options = BuildOptions(new EnumOptions(), type.Options) };
         descriptor.Value.AddRange(type.Constants.Select(constant => new EnumValueDescriptorProto
         {
             Name = constant.Name,
             Number = constant.Number,
-            Options = Options(new EnumValueOptions(), constant.Options),
+            Options = BuildOptions(new EnumValueOptions(), constant.Options),
         }));
         foreach (var range in type.Reserved.SelectMany(ranges => ranges))
         {
@@ -172,28 +172,28 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
         return descriptor;
     }
 
-    private IEnumerable<Field> ExtensionsOf(ProtoMessage owner, string? scope)
+    private IEnumerable<Field> BuildExtensions(ProtoMessage owner, string? scope)
     {
         foreach (var extend in owner.Extends)
         {
             foreach (var field in extend.Fields)
             {
-                var descriptor = Write(field, scope);
-                descriptor.Extendee = FullName(extend.Type, scope);
+                var descriptor = BuildFieldDescriptor(field, scope);
+                descriptor.Extendee = GetQualifiedTypeName(extend.Type, scope);
                 yield return descriptor;
             }
         }
     }
 
-    private Field Write(ProtoField field, string? scope)
+    private Field BuildFieldDescriptor(ProtoField field, string? scope)
     {
         var descriptor = new Field
         {
             Name = field.Name,
             Number = field.Number,
-            JsonName = field.Options.FirstOrDefault(option => option.Name == "json_name")?.Value.Text ?? ProtoDescriptors.JsonNameOf(field.Name),
+            JsonName = field.Options.FirstOrDefault(option => option.Name == "json_name")?.Value.Text ?? ProtoDescriptors.ToJsonName(field.Name),
             Label = GetLabel(field),
-            Options = Options(new FieldOptions(), field.Options),
+            Options = BuildOptions(new FieldOptions(), field.Options),
         };
         if (field.Options.FirstOrDefault(option => option.Name == "default")?.Value is { } value)
         {
@@ -203,7 +203,7 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
         if (field.KeyType != null)
         {
             descriptor.Type = Field.Types.Type.Message;
-            descriptor.TypeName = $".{scope}.{EntryOf(field)}";
+            descriptor.TypeName = $".{scope}.{GetMapEntryName(field)}";
         }
         else if (ProtoTypes.Scalars.Contains(field.Type))
         {
@@ -212,7 +212,7 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
         else
         {
             descriptor.Type = GetNamedTypeKind(field, scope);
-            descriptor.TypeName = FullName(field.Type, scope);
+            descriptor.TypeName = GetQualifiedTypeName(field.Type, scope);
         }
 
         return descriptor;
@@ -239,21 +239,21 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
         return isEnum ? Field.Types.Type.Enum : Field.Types.Type.Message;
     }
 
-    private static string EntryOf(ProtoField map)
+    private static string GetMapEntryName(ProtoField map)
     {
         // The leading underscore makes the first letter upper case.
-        var name = ProtoDescriptors.JsonNameOf("_" + map.Name);
+        var name = ProtoDescriptors.ToJsonName("_" + map.Name);
         return name + "Entry";
     }
 
-    private string FullName(string type, string? scope) => "." + (types.Find(type, scope)?.FullName ?? type.TrimStart('.'));
+    private string GetQualifiedTypeName(string type, string? scope) => "." + (types.Find(type, scope)?.FullName ?? type.TrimStart('.'));
 
     /// <summary>Sets the options that Protobuf itself defines. Returns null if none is set.</summary>
-    private static T? Options<T>(T target, IReadOnlyList<ProtoOption> options) where T : class, IMessage
+    private static T? BuildOptions<T>(T target, IReadOnlyList<ProtoOption> options) where T : class, IMessage
     {
         foreach (var option in options)
         {
-            if (target.Descriptor.FindFieldByName(option.Name) is { IsRepeated: false } field && ValueOf(field, option.Value) is { } value)
+            if (target.Descriptor.FindFieldByName(option.Name) is { IsRepeated: false } field && ConvertOptionValue(field, option.Value) is { } value)
             {
                 field.Accessor.SetValue(target, value);
             }
@@ -262,7 +262,7 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
         return target.CalculateSize() > 0 ? target : null;
     }
 
-    private static object? ValueOf(FieldDescriptor field, ProtoValue value) => field.FieldType switch
+    private static object? ConvertOptionValue(FieldDescriptor field, ProtoValue value) => field.FieldType switch
     {
         FieldType.String => value.Text,
         FieldType.Bool => value.Word == "true",

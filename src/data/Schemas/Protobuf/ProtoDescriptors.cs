@@ -8,23 +8,23 @@ namespace Milena.Schemas;
 /// <summary>Reads <c>.proto</c> files from the descriptors that protoc generates.</summary>
 internal static class ProtoDescriptors
 {
-    private static readonly Dictionary<string, Lazy<ProtoFile>> WellKnown = new[]
+    private static readonly Dictionary<string, Lazy<ProtoFile>> WellKnownFiles = new[]
     {
         AnyReflection.Descriptor, ApiReflection.Descriptor, DurationReflection.Descriptor, EmptyReflection.Descriptor, FieldMaskReflection.Descriptor,
         SourceContextReflection.Descriptor, StructReflection.Descriptor, TimestampReflection.Descriptor, TypeReflection.Descriptor,
         WrappersReflection.Descriptor,
         DescriptorReflection.Descriptor,
-    }.ToDictionary(file => file.Name, file => new Lazy<ProtoFile>(() => Read(file.ToProto())));
+    }.ToDictionary(file => file.Name, file => new Lazy<ProtoFile>(() => ReadFile(file.ToProto())));
 
     private static readonly Lazy<ProtoTypes> AllTypes = new(() =>
     {
         var all = new ProtoFile();
-        all.Imports.AddRange(WellKnown.Keys.Select(name => (name, (string?)null)));
+        all.Imports.AddRange(WellKnownFiles.Keys.Select(name => (name, (string?)null)));
         return new ProtoTypes(all, new Dictionary<string, ProtoFile>(), isStrict: false);
     });
 
     /// <summary>One of the files that come with Protobuf; null for any other name.</summary>
-    public static ProtoFile? WellKnownFile(string name) => WellKnown.GetValueOrDefault(name)?.Value;
+    public static ProtoFile? FindWellKnownFile(string name) => WellKnownFiles.GetValueOrDefault(name)?.Value;
 
     /// <summary>The types of all those files.</summary>
     public static ProtoTypes WellKnownTypes => AllTypes.Value;
@@ -36,7 +36,7 @@ internal static class ProtoDescriptors
         try
         {
             var file = FileDescriptorProto.Parser.ParseFrom(Convert.FromBase64String(text.Trim()));
-            return IsPlausibleFile(file) ? Read(file) : null;
+            return IsPlausibleFile(file) ? ReadFile(file) : null;
         }
         catch (Exception exception) when (exception is FormatException or InvalidProtocolBufferException)
         {
@@ -52,7 +52,7 @@ internal static class ProtoDescriptors
     {
         var declarations = file.MessageType.Count + file.EnumType.Count + file.Dependency.Count
             + file.Extension.Count + file.Service.Count;
-        if (declarations > 0 || file.Package.Length > 0 || OptionsOf(file.Options).Count > 0)
+        if (declarations > 0 || file.Package.Length > 0 || ReadOptions(file.Options).Count > 0)
         {
             return true;
         }
@@ -61,7 +61,7 @@ internal static class ProtoDescriptors
         return declaresSyntax || file.Name.EndsWith(".proto", StringComparison.Ordinal);
     }
 
-    private static ProtoFile Read(FileDescriptorProto descriptor)
+    private static ProtoFile ReadFile(FileDescriptorProto descriptor)
     {
         var file = new ProtoFile
         {
@@ -69,10 +69,10 @@ internal static class ProtoDescriptors
             Package = descriptor.HasPackage && descriptor.Package.Length > 0 ? descriptor.Package : null,
         };
         file.Imports.AddRange(ReadImports(descriptor));
-        file.Content.Options.AddRange(OptionsOf(descriptor.Options));
-        file.Content.Messages.AddRange(descriptor.MessageType.Select(message => Read(message, file, 1)));
-        file.Content.Enums.AddRange(descriptor.EnumType.Select(Read));
-        file.Content.Extends.AddRange(ExtendsOf(descriptor.Extension, file));
+        file.Content.Options.AddRange(ReadOptions(descriptor.Options));
+        file.Content.Messages.AddRange(descriptor.MessageType.Select(message => ReadMessage(message, file, 1)));
+        file.Content.Enums.AddRange(descriptor.EnumType.Select(ReadEnum));
+        file.Content.Extends.AddRange(ReadExtends(descriptor.Extension, file));
         file.Services.AddRange(descriptor.Service.Select(ReadService));
         return file;
     }
@@ -106,15 +106,15 @@ internal static class ProtoDescriptors
     }
 
     private static ProtoService ReadService(ServiceDescriptorProto service) =>
-        new(service.Name, [.. service.Method.Select(ReadRpc)], OptionsOf(service.Options));
+        new(service.Name, [.. service.Method.Select(ReadRpc)], ReadOptions(service.Options));
 
     private static ProtoRpc ReadRpc(MethodDescriptorProto method) => new(
         method.Name,
         method.InputType, method.ClientStreaming,
         method.OutputType, method.ServerStreaming,
-        OptionsOf(method.Options));
+        ReadOptions(method.Options));
 
-    private static ProtoMessage Read(DescriptorProto descriptor, ProtoFile file, int depth)
+    private static ProtoMessage ReadMessage(DescriptorProto descriptor, ProtoFile file, int depth)
     {
         if (depth > ProtoParser.MaxDepth)
         {
@@ -132,17 +132,17 @@ internal static class ProtoDescriptors
             var fields = fieldsByOneOf[index].Select(field => ReadMessageField(field) with { Label = null }).ToList();
             if (fields.Count > 0)
             {
-                message.OneOfs.Add(new ProtoOneOf(oneOf.Name, fields, OptionsOf(oneOf.Options)));
+                message.OneOfs.Add(new ProtoOneOf(oneOf.Name, fields, ReadOptions(oneOf.Options)));
             }
         }
 
         var declaredMessages = descriptor.NestedType
             .Where(nested => !mapEntries.ContainsKey(nested.Name) && !groups.ContainsKey(nested.Name));
-        message.Messages.AddRange(declaredMessages.Select(nested => Read(nested, file, depth + 1)));
-        message.Enums.AddRange(descriptor.EnumType.Select(Read));
+        message.Messages.AddRange(declaredMessages.Select(nested => ReadMessage(nested, file, depth + 1)));
+        message.Enums.AddRange(descriptor.EnumType.Select(ReadEnum));
         AddReservedAndExtensionRanges(message, descriptor);
-        message.Extends.AddRange(ExtendsOf(descriptor.Extension, file));
-        message.Options.AddRange(OptionsOf(descriptor.Options));
+        message.Extends.AddRange(ReadExtends(descriptor.Extension, file));
+        message.Options.AddRange(ReadOptions(descriptor.Options));
         return message;
 
         ProtoField ReadMessageField(FieldDescriptorProto fieldDescriptor)
@@ -153,12 +153,12 @@ internal static class ProtoDescriptors
                 && fieldDescriptor.TypeName.EndsWith($"{descriptor.Name}.{typeName}", StringComparison.Ordinal);
             if (isNestedMessage && mapEntries.TryGetValue(typeName, out var entry))
             {
-                return field with { Label = null, KeyType = TypeOf(entry.Field[0]), Type = TypeOf(entry.Field[1]) };
+                return field with { Label = null, KeyType = GetTypeName(entry.Field[0]), Type = GetTypeName(entry.Field[1]) };
             }
 
             if (IsGroup(fieldDescriptor) && groups.TryGetValue(typeName, out var group))
             {
-                return field with { Type = typeName, Group = Read(group, file, depth + 1) };
+                return field with { Type = typeName, Group = ReadMessage(group, file, depth + 1) };
             }
 
             return field;
@@ -192,7 +192,7 @@ internal static class ProtoDescriptors
         message.Reserved.AddRange(descriptor.ReservedName.Select(CreateReservedName));
         foreach (var range in descriptor.ExtensionRange)
         {
-            message.Extensions.Add((CreateRange(range.Start, range.End - 1), OptionsOf(range.Options)));
+            message.Extensions.Add((CreateRange(range.Start, range.End - 1), ReadOptions(range.Options)));
         }
     }
 
@@ -200,34 +200,34 @@ internal static class ProtoDescriptors
 
     private static IReadOnlyList<ProtoRange> CreateReservedName(string name) => [new ProtoRange(0, 0, name)];
 
-    private static ProtoEnum Read(EnumDescriptorProto descriptor)
+    private static ProtoEnum ReadEnum(EnumDescriptorProto descriptor)
     {
         var constants = descriptor.Value
-            .Select(value => new ProtoConstant(value.Name, value.Number, OptionsOf(value.Options)));
+            .Select(value => new ProtoConstant(value.Name, value.Number, ReadOptions(value.Options)));
         var reservedNumbers = descriptor.ReservedRange.Select(range => CreateRange(range.Start, range.End));
         var reservedNames = descriptor.ReservedName.Select(CreateReservedName);
         return new ProtoEnum(
-            descriptor.Name, [.. constants], [.. reservedNumbers, .. reservedNames], OptionsOf(descriptor.Options));
+            descriptor.Name, [.. constants], [.. reservedNumbers, .. reservedNames], ReadOptions(descriptor.Options));
     }
 
-    private static IEnumerable<ProtoExtend> ExtendsOf(IEnumerable<FieldDescriptorProto> fields, ProtoFile file) => fields
+    private static IEnumerable<ProtoExtend> ReadExtends(IEnumerable<FieldDescriptorProto> fields, ProtoFile file) => fields
         .GroupBy(field => field.Extendee)
         .Select(group => new ProtoExtend(group.Key, [.. group.Select(field => ReadField(field, file))]));
 
     private static ProtoField ReadField(FieldDescriptorProto descriptor, ProtoFile file)
     {
-        var options = OptionsOf(descriptor.Options).ToList();
+        var options = ReadOptions(descriptor.Options).ToList();
         if (descriptor.HasDefaultValue)
         {
             options.Add(new ProtoOption("default", ReadDefaultValue(descriptor)));
         }
 
-        if (descriptor.HasJsonName && descriptor.JsonName != JsonNameOf(descriptor.Name))
+        if (descriptor.HasJsonName && descriptor.JsonName != ToJsonName(descriptor.Name))
         {
             options.Add(new ProtoOption("json_name", new ProtoValue(Text: descriptor.JsonName)));
         }
 
-        return new ProtoField(ReadLabel(descriptor, file), TypeOf(descriptor), descriptor.Name, descriptor.Number, options);
+        return new ProtoField(ReadLabel(descriptor, file), GetTypeName(descriptor), descriptor.Name, descriptor.Number, options);
     }
 
     private static ProtoValue ReadDefaultValue(FieldDescriptorProto field)
@@ -261,7 +261,7 @@ internal static class ProtoDescriptors
     }
 
     /// <summary>The default JSON name of a field: underscores are removed, and the letter after each becomes upper case.</summary>
-    public static string JsonNameOf(string name)
+    public static string ToJsonName(string name)
     {
         var jsonName = new StringBuilder(name.Length);
         var followsUnderscore = false;
@@ -278,10 +278,10 @@ internal static class ProtoDescriptors
         return jsonName.ToString();
     }
 
-    private static string TypeOf(FieldDescriptorProto field) => field.TypeName.Length > 0 ? field.TypeName : field.Type.ToString().ToLowerInvariant();
+    private static string GetTypeName(FieldDescriptorProto field) => field.TypeName.Length > 0 ? field.TypeName : field.Type.ToString().ToLowerInvariant();
 
     /// <summary>Reads the options that Protobuf itself defines. Custom options are dropped, because their types are unknown here.</summary>
-    private static IReadOnlyList<ProtoOption> OptionsOf(IMessage? message)
+    private static IReadOnlyList<ProtoOption> ReadOptions(IMessage? message)
     {
         if (message == null)
         {
@@ -298,7 +298,7 @@ internal static class ProtoDescriptors
         }
 
         var features = message.Descriptor.FindFieldByName("features")?.Accessor.GetValue(message) as IMessage;
-        foreach (var feature in OptionsOf(features))
+        foreach (var feature in ReadOptions(features))
         {
             options.Add(feature with { Name = $"features.{feature.Name}" });
         }

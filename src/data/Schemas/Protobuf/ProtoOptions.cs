@@ -6,7 +6,7 @@ namespace Milena.Schemas;
 internal static class ProtoOptions
 {
     /// <summary>Merges members with the same name into one member whose value is the list of their values.</summary>
-    public static IReadOnlyList<(string Name, ProtoValue Value)> Merge(IEnumerable<(string Name, ProtoValue Value)> members)
+    public static IReadOnlyList<(string Name, ProtoValue Value)> MergeRepeatedMembers(IEnumerable<(string Name, ProtoValue Value)> members)
     {
         var valuesByName = members.GroupBy(member => member.Name, member => member.Value);
         return [.. valuesByName.Select(values => (values.Key, MergeIntoList([.. values])))];
@@ -17,7 +17,7 @@ internal static class ProtoOptions
     public static List<ProtoOption> Normalize(IEnumerable<ProtoOption> options, Func<string, string> fullNameOf)
     {
         var optionsByName = options
-            .Select(option => QualifyName(Nest(option), fullNameOf))
+            .Select(option => QualifyName(MoveSubfieldsIntoValue(option), fullNameOf))
             .GroupBy(option => option.Name)
             .OrderBy(group => group.Key, StringComparer.Ordinal);
         var normalized = new List<ProtoOption>();
@@ -38,7 +38,7 @@ internal static class ProtoOptions
     }
 
     /// <summary>Removes trailing zeros after a number's point, and the point too if the number is whole. Other words stay unchanged.</summary>
-    public static string WordOf(string word)
+    public static string NormalizeWord(string word)
     {
         const NumberStyles style = NumberStyles.AllowDecimalPoint | NumberStyles.AllowLeadingSign;
         if (word.Contains('.', StringComparison.Ordinal)
@@ -61,7 +61,7 @@ internal static class ProtoOptions
     }
 
     /// <summary><c>(o).a.b = 1</c> becomes <c>(o) = {a: {b: 1}}</c>.</summary>
-    private static ProtoOption Nest(ProtoOption option)
+    private static ProtoOption MoveSubfieldsIntoValue(ProtoOption option)
     {
         var closingParenthesis = option.Name.IndexOf(").", StringComparison.Ordinal);
         if (closingParenthesis < 0 || option.Name.IndexOf('(', closingParenthesis) >= 0)

@@ -27,66 +27,66 @@ internal sealed class ProtoParser
 
     private void ReadDeclaration()
     {
-        var word = Word();
+        var word = ReadWord();
         switch (word)
         {
             case "syntax" or "edition":
-                Expect("=");
-                _file.Syntax = Text();
-                Expect(";");
+                ExpectSymbol("=");
+                _file.Syntax = ReadString();
+                ExpectSymbol(";");
                 break;
             case "package":
-                _file.Package = Name();
-                Expect(";");
+                _file.Package = ReadName();
+                ExpectSymbol(";");
                 break;
             case "import":
                 string? kind = null;
                 if (_tokens.Is("public") || _tokens.Is("weak"))
                 {
-                    kind = Word();
+                    kind = ReadWord();
                 }
 
-                _file.Imports.Add((Text(), kind));
-                Expect(";");
+                _file.Imports.Add((ReadString(), kind));
+                ExpectSymbol(";");
                 break;
             case "service":
                 _file.Services.Add(ReadService());
                 break;
             default:
-                if (!ReadMember(_file.Content, word))
+                if (!TryReadNestableDeclaration(_file.Content, word))
                 {
-                    throw _tokens.Invalid($"'{word}' begins no declaration");
+                    throw _tokens.CreateSyntaxError($"'{word}' begins no declaration");
                 }
 
                 break;
         }
 
-        while (Skip(";"))
+        while (TrySkipSymbol(";"))
         {
             // Empty statements are allowed.
         }
     }
 
     /// <summary>Reads a declaration that may occur both in a file and in a message. Returns false if the word does not begin one.</summary>
-    private bool ReadMember(ProtoMessage owner, string word)
+    private bool TryReadNestableDeclaration(ProtoMessage owner, string word)
     {
         switch (word)
         {
             case "message":
-                owner.Messages.Add(ReadMessage(new ProtoMessage(Name())));
+                owner.Messages.Add(ReadMessage(new ProtoMessage(ReadName())));
                 return true;
             case "enum":
                 owner.Enums.Add(ReadEnum());
                 return true;
             case "extend":
-                var type = Name();
+                var type = ReadName();
                 var fields = new List<ProtoField>();
-                Block(() => fields.Add(ReadField(Word())));
+                ReadBlock(() => fields.Add(ReadField(ReadWord())));
                 owner.Extends.Add(new ProtoExtend(type, fields));
                 return true;
             case "option":
                 owner.Options.Add(ReadOption());
-                Expect(";");
+                ExpectSymbol(";");
                 return true;
             default:
                 return false;
@@ -95,14 +95,14 @@ internal sealed class ProtoParser
 
     private ProtoMessage ReadMessage(ProtoMessage message)
     {
-        Block(() => ReadMessageMember(message));
+        ReadBlock(() => ReadMessageMember(message));
         return message;
     }
 
     private void ReadMessageMember(ProtoMessage message)
     {
-        var word = Word();
-        if (ReadMember(message, word))
+        var word = ReadWord();
+        if (TryReadNestableDeclaration(message, word))
         {
             return;
         }
@@ -114,11 +114,11 @@ internal sealed class ProtoParser
                 break;
             case "reserved":
                 message.Reserved.Add(ReadRanges());
-                Expect(";");
+                ExpectSymbol(";");
                 break;
             case "extensions":
                 message.Extensions.Add((ReadRanges(), ReadOptions()));
-                Expect(";");
+                ExpectSymbol(";");
                 break;
             default:
                 message.Fields.Add(ReadField(word));
@@ -128,16 +128,16 @@ internal sealed class ProtoParser
 
     private ProtoOneOf ReadOneOf()
     {
-        var name = Name();
+        var name = ReadName();
         var fields = new List<ProtoField>();
         var options = new List<ProtoOption>();
-        Block(() =>
+        ReadBlock(() =>
         {
-            var word = Word();
+            var word = ReadWord();
             if (word == "option")
             {
                 options.Add(ReadOption());
-                Expect(";");
+                ExpectSymbol(";");
             }
             else
             {
@@ -154,31 +154,31 @@ internal sealed class ProtoParser
         if (word is "required" or "optional" or "repeated")
         {
             label = word;
-            type = Word();
+            type = ReadWord();
         }
 
         string? keyType = null;
-        if (type == "map" && Skip("<"))
+        if (type == "map" && TrySkipSymbol("<"))
         {
-            keyType = Name();
-            Expect(",");
-            type = Name();
-            Expect(">");
+            keyType = ReadName();
+            ExpectSymbol(",");
+            type = ReadName();
+            ExpectSymbol(">");
         }
 
-        var name = Name();
-        Expect("=");
-        var number = Number();
+        var name = ReadName();
+        ExpectSymbol("=");
+        var number = ReadInteger();
         var options = ReadOptions();
         if (type == "group")
         {
             return new ProtoField(label, name, name.ToLowerInvariant(), number, options, Group: ReadMessage(new ProtoMessage(name)));
         }
 
-        Expect(";");
+        ExpectSymbol(";");
         if (number is < 1 or > ProtoRange.MaxNumber)
         {
-            throw _tokens.Invalid($"the field '{name}' has the number {number}, which is not between 1 and {ProtoRange.MaxNumber}");
+            throw _tokens.CreateSyntaxError($"the field '{name}' has the number {number}, which is not between 1 and {ProtoRange.MaxNumber}");
         }
 
         return new ProtoField(label, type, name, number, options, keyType);
@@ -186,13 +186,13 @@ internal sealed class ProtoParser
 
     private ProtoEnum ReadEnum()
     {
-        var name = Name();
+        var name = ReadName();
         var constants = new List<ProtoConstant>();
         var reserved = new List<IReadOnlyList<ProtoRange>>();
         var options = new List<ProtoOption>();
-        Block(() =>
+        ReadBlock(() =>
         {
-            var word = Word();
+            var word = ReadWord();
             // A keyword that is followed by "=" is the name of a constant.
             if (word == "option" && !_tokens.Is("="))
             {
@@ -204,27 +204,27 @@ internal sealed class ProtoParser
             }
             else
             {
-                Expect("=");
-                constants.Add(new ProtoConstant(word, Number(), ReadOptions()));
+                ExpectSymbol("=");
+                constants.Add(new ProtoConstant(word, ReadInteger(), ReadOptions()));
             }
 
-            Expect(";");
+            ExpectSymbol(";");
         });
         return new ProtoEnum(name, constants, reserved, options);
     }
 
     private ProtoService ReadService()
     {
-        var name = Name();
+        var name = ReadName();
         var rpcs = new List<ProtoRpc>();
         var options = new List<ProtoOption>();
-        Block(() =>
+        ReadBlock(() =>
         {
-            var keyword = Word();
+            var keyword = ReadWord();
             if (keyword == "option")
             {
                 options.Add(ReadOption());
-                Expect(";");
+                ExpectSymbol(";");
             }
             else
             {
@@ -236,29 +236,29 @@ internal sealed class ProtoParser
 
     private ProtoRpc ReadRpc()
     {
-        var method = Name();
+        var method = ReadName();
         var (request, requestStreams) = ReadArgument();
-        if (Word() != "returns")
+        if (ReadWord() != "returns")
         {
-            throw _tokens.Invalid($"the method '{method}' does not say what it returns");
+            throw _tokens.CreateSyntaxError($"the method '{method}' does not say what it returns");
         }
 
         var (response, responseStreams) = ReadArgument();
         var options = new List<ProtoOption>();
         if (_tokens.Is("{"))
         {
-            Block(() =>
+            ReadBlock(() =>
             {
                 // The keyword "option".
-                Word();
+                ReadWord();
                 options.Add(ReadOption());
-                Expect(";");
+                ExpectSymbol(";");
             });
-            Skip(";");
+            TrySkipSymbol(";");
         }
         else
         {
-            Expect(";");
+            ExpectSymbol(";");
         }
 
         return new ProtoRpc(method, request, requestStreams, response, responseStreams, options);
@@ -266,15 +266,15 @@ internal sealed class ProtoParser
 
     private (string Type, bool Streams) ReadArgument()
     {
-        Expect("(");
-        var type = Name();
+        ExpectSymbol("(");
+        var type = ReadName();
         var streams = type == "stream" && !_tokens.Is(")");
         if (streams)
         {
-            type = Name();
+            type = ReadName();
         }
 
-        Expect(")");
+        ExpectSymbol(")");
         return (type, streams);
     }
 
@@ -285,7 +285,7 @@ internal sealed class ProtoParser
         {
             ranges.Add(ReadRange());
         }
-        while (Skip(","));
+        while (TrySkipSymbol(","));
         return ranges;
     }
 
@@ -293,43 +293,43 @@ internal sealed class ProtoParser
     {
         if (_tokens.Kind == ProtoToken.Text)
         {
-            return new ProtoRange(0, 0, Text());
+            return new ProtoRange(0, 0, ReadString());
         }
 
         if (_tokens.Kind == ProtoToken.Word && IsIdentifierStart(_tokens.Value[0]))
         {
             // Editions write names without quotes.
-            return new ProtoRange(0, 0, Word());
+            return new ProtoRange(0, 0, ReadWord());
         }
 
-        var from = Number();
+        var from = ReadInteger();
         if (!_tokens.Is("to"))
         {
             return new ProtoRange(from, from);
         }
 
-        _tokens.Next();
+        _tokens.MoveNext();
         if (_tokens.Is("max"))
         {
-            _tokens.Next();
+            _tokens.MoveNext();
             return new ProtoRange(from, ProtoRange.MaxNumber, IsWrittenOut: true);
         }
 
-        return new ProtoRange(from, Number(), IsWrittenOut: true);
+        return new ProtoRange(from, ReadInteger(), IsWrittenOut: true);
     }
 
     /// <summary>Reads the options in square brackets, if there are any.</summary>
     private List<ProtoOption> ReadOptions()
     {
         var options = new List<ProtoOption>();
-        if (Skip("["))
+        if (TrySkipSymbol("["))
         {
             do
             {
                 options.Add(ReadOption());
             }
-            while (Skip(","));
-            Expect("]");
+            while (TrySkipSymbol(","));
+            ExpectSymbol("]");
         }
 
         return options;
@@ -340,21 +340,21 @@ internal sealed class ProtoParser
         var name = "";
         while (!_tokens.Is("="))
         {
-            if (Skip("("))
+            if (TrySkipSymbol("("))
             {
-                name += $"({Name()})";
-                Expect(")");
+                name += $"({ReadName()})";
+                ExpectSymbol(")");
             }
             else
             {
-                name += Word();
+                name += ReadWord();
             }
         }
 
-        Expect("=");
+        ExpectSymbol("=");
         if (name.Length <= 0)
         {
-            throw _tokens.Invalid("an option has no name");
+            throw _tokens.CreateSyntaxError("an option has no name");
         }
 
         return new ProtoOption(name, ReadValue());
@@ -362,25 +362,25 @@ internal sealed class ProtoParser
 
     private ProtoValue ReadValue()
     {
-        Enter();
+        EnterNestingLevel();
         ProtoValue value;
         if (_tokens.Kind == ProtoToken.Text)
         {
-            value = new ProtoValue(Text: Text());
+            value = new ProtoValue(Text: ReadString());
         }
         else if (_tokens.Is("{") || _tokens.Is("<"))
         {
             value = new ProtoValue(Members: ReadMembers());
         }
-        else if (Skip("["))
+        else if (TrySkipSymbol("["))
         {
             var items = new List<ProtoValue>();
-            while (!Skip("]"))
+            while (!TrySkipSymbol("]"))
             {
                 items.Add(ReadValue());
                 if (!_tokens.Is("]"))
                 {
-                    Expect(",");
+                    ExpectSymbol(",");
                 }
             }
 
@@ -388,7 +388,7 @@ internal sealed class ProtoParser
         }
         else
         {
-            value = new ProtoValue(Word: Word());
+            value = new ProtoValue(Word: ReadWord());
         }
 
         _depth--;
@@ -397,54 +397,54 @@ internal sealed class ProtoParser
 
     private IReadOnlyList<(string, ProtoValue)> ReadMembers()
     {
-        var end = Skip("{") ? "}" : ">";
-        Skip("<");
+        var end = TrySkipSymbol("{") ? "}" : ">";
+        TrySkipSymbol("<");
         var members = new List<(string, ProtoValue)>();
-        while (!Skip(end))
+        while (!TrySkipSymbol(end))
         {
             var name = ReadMemberName();
-            var hasColon = Skip(":");
+            var hasColon = TrySkipSymbol(":");
             // The colon is optional before a message.
             if (!hasColon && !_tokens.Is("{") && !_tokens.Is("<"))
             {
-                throw _tokens.Invalid($"':' is missing behind '{name}'");
+                throw _tokens.CreateSyntaxError($"':' is missing behind '{name}'");
             }
 
             members.Add((name, ReadValue()));
-            if (!Skip(","))
+            if (!TrySkipSymbol(","))
             {
-                Skip(";");
+                TrySkipSymbol(";");
             }
         }
 
-        return ProtoOptions.Merge(members);
+        return ProtoOptions.MergeRepeatedMembers(members);
     }
 
     /// <summary>Reads <c>name</c>, <c>[extension]</c> or <c>[domain/type]</c>.</summary>
     private string ReadMemberName()
     {
-        if (!Skip("["))
+        if (!TrySkipSymbol("["))
         {
-            return Word();
+            return ReadWord();
         }
 
-        var name = Word();
-        if (Skip("/"))
+        var name = ReadWord();
+        if (TrySkipSymbol("/"))
         {
-            name += "/" + Word();
+            name += "/" + ReadWord();
         }
 
-        Expect("]");
+        ExpectSymbol("]");
         return $"[{name}]";
     }
 
-    private void Block(Action readMember)
+    private void ReadBlock(Action readMember)
     {
-        Enter();
-        Expect("{");
-        while (!Skip("}"))
+        EnterNestingLevel();
+        ExpectSymbol("{");
+        while (!TrySkipSymbol("}"))
         {
-            if (!Skip(";"))
+            if (!TrySkipSymbol(";"))
             {
                 readMember();
             }
@@ -453,35 +453,35 @@ internal sealed class ProtoParser
         _depth--;
     }
 
-    private void Enter()
+    private void EnterNestingLevel()
     {
         _depth++;
         if (_depth > MaxDepth)
         {
-            throw _tokens.Invalid($"there are more than {MaxDepth} levels");
+            throw _tokens.CreateSyntaxError($"there are more than {MaxDepth} levels");
         }
     }
 
-    private string Word()
+    private string ReadWord()
     {
         var word = _tokens.Value;
         if (_tokens.Kind != ProtoToken.Word)
         {
-            throw _tokens.Invalid($"a name or a number is expected instead of '{word}'");
+            throw _tokens.CreateSyntaxError($"a name or a number is expected instead of '{word}'");
         }
 
-        _tokens.Next();
+        _tokens.MoveNext();
         return word;
     }
 
-    private string Name()
+    private string ReadName()
     {
         if (_tokens.Kind != ProtoToken.Word || !IsValidName(_tokens.Value))
         {
-            throw _tokens.Invalid($"a name is expected instead of '{_tokens.Value}'");
+            throw _tokens.CreateSyntaxError($"a name is expected instead of '{_tokens.Value}'");
         }
 
-        return Word();
+        return ReadWord();
     }
 
     private static bool IsValidName(string word)
@@ -492,16 +492,16 @@ internal sealed class ProtoParser
 
     private static bool IsIdentifierStart(char c) => char.IsAsciiLetter(c) || c == '_';
 
-    private int Number()
+    private int ReadInteger()
     {
         var isParsed = TryParseMagnitude(_tokens.Value.TrimStart('-', '+'), out var magnitude);
         var number = _tokens.Value.StartsWith('-') ? -magnitude : magnitude;
         if (_tokens.Kind != ProtoToken.Word || !isParsed || number is < int.MinValue or > int.MaxValue)
         {
-            throw _tokens.Invalid($"a whole number is expected instead of '{_tokens.Value}'");
+            throw _tokens.CreateSyntaxError($"a whole number is expected instead of '{_tokens.Value}'");
         }
 
-        _tokens.Next();
+        _tokens.MoveNext();
         return (int)number;
     }
 
@@ -528,11 +528,11 @@ internal sealed class ProtoParser
         return true;
     }
 
-    private string Text()
+    private string ReadString()
     {
         if (_tokens.Kind != ProtoToken.Text)
         {
-            throw _tokens.Invalid($"a string is expected instead of '{_tokens.Value}'");
+            throw _tokens.CreateSyntaxError($"a string is expected instead of '{_tokens.Value}'");
         }
 
         // Adjacent string literals are concatenated.
@@ -540,28 +540,28 @@ internal sealed class ProtoParser
         while (_tokens.Kind == ProtoToken.Text)
         {
             text.Append(_tokens.Value);
-            _tokens.Next();
+            _tokens.MoveNext();
         }
 
         return text.ToString();
     }
 
-    private bool Skip(string symbol)
+    private bool TrySkipSymbol(string symbol)
     {
         if (_tokens.Kind != ProtoToken.Symbol || _tokens.Value != symbol)
         {
             return false;
         }
 
-        _tokens.Next();
+        _tokens.MoveNext();
         return true;
     }
 
-    private void Expect(string symbol)
+    private void ExpectSymbol(string symbol)
     {
-        if (!Skip(symbol))
+        if (!TrySkipSymbol(symbol))
         {
-            throw _tokens.Invalid($"'{symbol}' is expected instead of '{_tokens.Value}'");
+            throw _tokens.CreateSyntaxError($"'{symbol}' is expected instead of '{_tokens.Value}'");
         }
     }
 }

@@ -16,13 +16,13 @@ internal enum ProtoToken
 internal sealed class ProtoTokens
 {
     private readonly string _text;
-    private int _at;
-    private int _start;
+    private int _position;
+    private int _tokenStart;
 
     public ProtoTokens(string text)
     {
         _text = text;
-        Next();
+        MoveNext();
     }
 
     public ProtoToken Kind { get; private set; }
@@ -32,82 +32,82 @@ internal sealed class ProtoTokens
 
     public bool Is(string value) => Kind is ProtoToken.Word or ProtoToken.Symbol && Value == value;
 
-    public void Next()
+    public void MoveNext()
     {
-        SkipBlanks();
-        _start = _at;
-        if (_at == _text.Length)
+        SkipWhitespaceAndComments();
+        _tokenStart = _position;
+        if (_position == _text.Length)
         {
             Kind = ProtoToken.End;
             Value = "the end of the text";
         }
-        else if (_text[_at] is '"' or '\'')
+        else if (_text[_position] is '"' or '\'')
         {
             Value = ReadString();
             Kind = ProtoToken.Text;
         }
-        else if (IsPartOfWord(_text[_at]) || IsAtLeadingSign())
+        else if (IsPartOfWord(_text[_position]) || IsAtLeadingSign())
         {
             Value = ReadWord();
             Kind = ProtoToken.Word;
         }
         else
         {
-            Value = _text[_at].ToString();
+            Value = _text[_position].ToString();
             Kind = ProtoToken.Symbol;
-            _at++;
+            _position++;
         }
     }
 
-    public InvalidSchemaException Invalid(string reason)
+    public InvalidSchemaException CreateSyntaxError(string reason)
     {
-        var before = _text.AsSpan(0, _start);
+        var before = _text.AsSpan(0, _tokenStart);
         var line = before.Count('\n') + 1;
-        var column = _start - before.LastIndexOf('\n');
+        var column = _tokenStart - before.LastIndexOf('\n');
         return new InvalidSchemaException($"Line {line}, column {column}: {reason}.");
     }
 
     private static bool IsPartOfWord(char c) => char.IsAsciiLetterOrDigit(c) || c is '_' or '.';
 
-    private bool IsAtLeadingSign() => _text[_at] is '-' or '+' && _at + 1 < _text.Length && IsPartOfWord(_text[_at + 1]);
+    private bool IsAtLeadingSign() => _text[_position] is '-' or '+' && _position + 1 < _text.Length && IsPartOfWord(_text[_position + 1]);
 
     private bool IsAtExponentSign() =>
-        _text[_at] is '-' or '+' && _text[_at - 1] is 'e' or 'E' && char.IsAsciiDigit(_text[_start]);
+        _text[_position] is '-' or '+' && _text[_position - 1] is 'e' or 'E' && char.IsAsciiDigit(_text[_tokenStart]);
 
     private string ReadWord()
     {
-        _at++;
-        while (_at < _text.Length && (IsPartOfWord(_text[_at]) || IsAtExponentSign()))
+        _position++;
+        while (_position < _text.Length && (IsPartOfWord(_text[_position]) || IsAtExponentSign()))
         {
-            _at++;
+            _position++;
         }
 
-        return _text[_start.._at];
+        return _text[_tokenStart.._position];
     }
 
-    private void SkipBlanks()
+    private void SkipWhitespaceAndComments()
     {
-        while (_at < _text.Length)
+        while (_position < _text.Length)
         {
-            if (char.IsWhiteSpace(_text[_at]))
+            if (char.IsWhiteSpace(_text[_position]))
             {
-                _at++;
+                _position++;
             }
-            else if (_text.AsSpan(_at).StartsWith("//"))
+            else if (_text.AsSpan(_position).StartsWith("//"))
             {
-                var end = _text.IndexOf('\n', _at);
-                _at = end < 0 ? _text.Length : end;
+                var end = _text.IndexOf('\n', _position);
+                _position = end < 0 ? _text.Length : end;
             }
-            else if (_text.AsSpan(_at).StartsWith("/*"))
+            else if (_text.AsSpan(_position).StartsWith("/*"))
             {
-                var end = _text.IndexOf("*/", _at + 2, StringComparison.Ordinal);
-                _start = _at;
+                var end = _text.IndexOf("*/", _position + 2, StringComparison.Ordinal);
+                _tokenStart = _position;
                 if (end < 0)
                 {
-                    throw Invalid("the comment has no end");
+                    throw CreateSyntaxError("the comment has no end");
                 }
 
-                _at = end + 2;
+                _position = end + 2;
             }
             else
             {
@@ -118,38 +118,38 @@ internal sealed class ProtoTokens
 
     private string ReadString()
     {
-        var quote = _text[_at++];
+        var quote = _text[_position++];
         var value = new StringBuilder();
-        while (_at < _text.Length && _text[_at] != quote && _text[_at] != '\n')
+        while (_position < _text.Length && _text[_position] != quote && _text[_position] != '\n')
         {
-            if (_text[_at] != '\\' || _at + 1 == _text.Length)
+            if (_text[_position] != '\\' || _position + 1 == _text.Length)
             {
-                value.Append(_text[_at++]);
+                value.Append(_text[_position++]);
                 continue;
             }
 
-            _at++;
+            _position++;
             value.Append(ReadEscape());
         }
 
-        if (_at == _text.Length || _text[_at] != quote)
+        if (_position == _text.Length || _text[_position] != quote)
         {
-            throw Invalid("the string has no end on its line");
+            throw CreateSyntaxError("the string has no end on its line");
         }
 
-        _at++;
+        _position++;
         return value.ToString();
     }
 
     /// <summary>Reads what follows a backslash.</summary>
     private char ReadEscape()
     {
-        if (IsDigit(_text[_at], radix: 8))
+        if (IsDigit(_text[_position], radix: 8))
         {
             return (char)(ReadDigits(radix: 8, maxDigits: 3) & 0xFF);
         }
 
-        var escape = _text[_at++];
+        var escape = _text[_position++];
         return escape switch
         {
             'a' => '\a',
@@ -166,18 +166,18 @@ internal sealed class ProtoTokens
 
     private int ReadDigits(int radix, int maxDigits)
     {
-        var start = _at;
-        while (_at < _text.Length && _at - start < maxDigits && IsDigit(_text[_at], radix))
+        var start = _position;
+        while (_position < _text.Length && _position - start < maxDigits && IsDigit(_text[_position], radix))
         {
-            _at++;
+            _position++;
         }
 
-        if (_at == start)
+        if (_position == start)
         {
-            throw Invalid("an escape has no digits");
+            throw CreateSyntaxError("an escape has no digits");
         }
 
-        return Convert.ToInt32(_text[start.._at], radix);
+        return Convert.ToInt32(_text[start.._position], radix);
     }
 
     private static bool IsDigit(char c, int radix) => radix == 16 ? char.IsAsciiHexDigit(c) : c is >= '0' and <= '7';

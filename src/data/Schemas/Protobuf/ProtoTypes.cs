@@ -19,21 +19,21 @@ internal sealed class ProtoTypes
     };
 
     // Files that are built into every registry and need no reference. Their content is not needed here, so any name in their packages is accepted.
-    private static readonly (string Folder, string Package)[] Opaque = [("google/type/", "google.type."), ("confluent/", "confluent.")];
+    private static readonly (string Folder, string Package)[] OpaquePackages = [("google/type/", "google.type."), ("confluent/", "confluent.")];
 
     private readonly Dictionary<string, ProtoType> _types = [];
     private readonly Dictionary<ProtoMessage, ProtoType> _messages = new(ReferenceEqualityComparer.Instance);
     private readonly HashSet<string> _extensions = [];
-    private readonly HashSet<string> _opaque = [];
+    private readonly HashSet<string> _importedOpaquePackages = [];
     private readonly ProtoFile _file;
 
     public ProtoTypes(ProtoFile file, IReadOnlyDictionary<string, ProtoFile> references, bool isStrict)
     {
         _file = file;
-        Add(file, file.Content, file.Package);
+        RegisterTypes(file, file.Content, file.Package);
         foreach (var referenced in references.Values)
         {
-            Add(referenced, referenced.Content, referenced.Package);
+            RegisterTypes(referenced, referenced.Content, referenced.Package);
         }
 
         ResolveImports(references, isStrict);
@@ -51,13 +51,13 @@ internal sealed class ProtoTypes
         var hasReferenceByOtherName = references.Keys.Except(imports).Any();
         foreach (var import in imports.Where(name => !references.ContainsKey(name)))
         {
-            if (ProtoDescriptors.WellKnownFile(import) is { } wellKnown)
+            if (ProtoDescriptors.FindWellKnownFile(import) is { } wellKnown)
             {
-                Add(wellKnown, wellKnown.Content, wellKnown.Package);
+                RegisterTypes(wellKnown, wellKnown.Content, wellKnown.Package);
             }
             else if (FindOpaquePackage(import) is { } package)
             {
-                _opaque.Add(package);
+                _importedOpaquePackages.Add(package);
             }
             else if (isStrict && !hasReferenceByOtherName)
             {
@@ -67,7 +67,7 @@ internal sealed class ProtoTypes
     }
 
     private static string? FindOpaquePackage(string import) =>
-        Opaque.FirstOrDefault(opaque => import.StartsWith(opaque.Folder, StringComparison.Ordinal)).Package;
+        OpaquePackages.FirstOrDefault(opaque => import.StartsWith(opaque.Folder, StringComparison.Ordinal)).Package;
 
     /// <summary>Finds a type as Protobuf does: first in the scope, then in each enclosing scope.</summary>
     /// <param name="scope">The full name of the message in which the name is used, or the package.</param>
@@ -75,18 +75,18 @@ internal sealed class ProtoTypes
     {
         if (name.StartsWith('.'))
         {
-            return FindFull(name[1..]);
+            return FindByFullName(name[1..]);
         }
 
         for (var current = scope ?? ""; current.Length > 0; current = GetEnclosingScope(current))
         {
-            if (FindFull($"{current}.{name}") is { } type)
+            if (FindByFullName($"{current}.{name}") is { } type)
             {
                 return type;
             }
         }
 
-        return FindFull(name);
+        return FindByFullName(name);
     }
 
     /// <summary>The full name of an extension field, such as a custom option; the name itself if it is unknown.</summary>
@@ -104,40 +104,40 @@ internal sealed class ProtoTypes
     }
 
     /// <param name="message">A message of this file or of an imported file.</param>
-    public ProtoType TypeOf(ProtoMessage message) => _messages[message];
+    public ProtoType GetMessageType(ProtoMessage message) => _messages[message];
 
-    public static string Within(string? scope, string name) => string.IsNullOrEmpty(scope) ? name : $"{scope}.{name}";
+    public static string QualifyName(string? scope, string name) => string.IsNullOrEmpty(scope) ? name : $"{scope}.{name}";
 
     public bool IsOwn(ProtoType type) => type.File == _file;
 
     private static string GetEnclosingScope(string scope) => scope[..Math.Max(0, scope.LastIndexOf('.'))];
 
-    private ProtoType? FindFull(string name)
+    private ProtoType? FindByFullName(string name)
     {
         if (_types.TryGetValue(name, out var type))
         {
             return type;
         }
 
-        var isOpaque = _opaque.Any(package => name.StartsWith(package, StringComparison.Ordinal));
+        var isOpaque = _importedOpaquePackages.Any(package => name.StartsWith(package, StringComparison.Ordinal));
         return isOpaque ? new ProtoType(name, File: null) : null;
     }
 
-    private void Add(ProtoFile file, ProtoMessage owner, string? scope)
+    private void RegisterTypes(ProtoFile file, ProtoMessage owner, string? scope)
     {
         foreach (var message in owner.MessagesAndGroups)
         {
-            var name = Within(scope, message.Name);
+            var name = QualifyName(scope, message.Name);
             var type = new ProtoType(name, file, Message: message);
             _types.TryAdd(name, type);
             _messages[message] = type;
-            Add(file, message, name);
+            RegisterTypes(file, message, name);
         }
 
-        _extensions.UnionWith(owner.Extends.SelectMany(extend => extend.Fields).Select(field => Within(scope, field.Name)));
+        _extensions.UnionWith(owner.Extends.SelectMany(extend => extend.Fields).Select(field => QualifyName(scope, field.Name)));
         foreach (var enumType in owner.Enums)
         {
-            var name = Within(scope, enumType.Name);
+            var name = QualifyName(scope, enumType.Name);
             _types.TryAdd(name, new ProtoType(name, file, Enum: enumType));
         }
     }

@@ -26,7 +26,7 @@ internal sealed class ProtoWriter(ProtoTypes? types)
 
     private bool IsNormalized => types != null;
 
-    private string FullNameOfOption(string name) => types!.FindExtension(name, _scope);
+    private string QualifyOptionName(string name) => types!.FindExtension(name, _scope);
 
     private void WriteFile(ProtoFile file)
     {
@@ -36,32 +36,32 @@ internal sealed class ProtoWriter(ProtoTypes? types)
         if (file.Syntax != null && !omitsSyntax)
         {
             var keyword = file.IsEdition ? "edition" : "syntax";
-            Line($"{keyword} = \"{file.Syntax}\";");
+            WriteLine($"{keyword} = \"{file.Syntax}\";");
         }
 
         if (file.Package != null)
         {
-            Line($"package {file.Package};");
+            WriteLine($"package {file.Package};");
         }
 
-        Section(ArrangeImports(file), WriteImport);
-        Section(Sorted(file.Content.Options), WriteOption);
+        WriteSection(ArrangeImports(file), WriteImport);
+        WriteSection(ArrangeOptions(file.Content.Options), WriteOption);
         WriteTypes(file.Content, file.Package);
-        Section(Grouped(file.Content.Extends, file.Package), extend => WriteExtend(extend, file.Package));
-        Section(file.Services, service => WriteService(service, file.Package));
+        WriteSection(ArrangeExtends(file.Content.Extends, file.Package), extend => WriteExtend(extend, file.Package));
+        WriteSection(file.Services, service => WriteService(service, file.Package));
     }
 
     private void WriteImport((string File, string? Kind) import)
     {
         var modifier = import.Kind == null ? "" : import.Kind + " ";
-        Line($"import {modifier}\"{Escape(import.File)}\";");
+        WriteLine($"import {modifier}\"{EscapeString(import.File)}\";");
     }
 
     private void WriteMessage(ProtoMessage message, string? scope, string opening)
     {
         var outerScope = _scope;
-        _scope = ProtoTypes.Within(scope, message.Name);
-        Block(opening, () => WriteMessageBody(message, _scope));
+        _scope = ProtoTypes.QualifyName(scope, message.Name);
+        WriteBlock(opening, () => WriteMessageBody(message, _scope));
         _scope = outerScope;
     }
 
@@ -70,23 +70,23 @@ internal sealed class ProtoWriter(ProtoTypes? types)
         var ordinaryFields = message.Fields.Where(field => field.Group == null);
         var groupFields = message.Fields.Where(field => field.Group != null);
 
-        Section(ArrangeReserved(message.Reserved), WriteReserved);
-        Section(Sorted(message.Options), WriteOption);
+        WriteSection(ArrangeReserved(message.Reserved), WriteReserved);
+        WriteSection(ArrangeOptions(message.Options), WriteOption);
         WriteFields(ordinaryFields, scope);
-        Section(ArrangeOneOfs(message.OneOfs), oneOf => WriteOneOf(oneOf, scope));
+        WriteSection(ArrangeOneOfs(message.OneOfs), oneOf => WriteOneOf(oneOf, scope));
         WriteFields(groupFields, scope);
-        Section(
+        WriteSection(
             message.Extensions,
-            extension => Line($"extensions {RangesOf(extension.Ranges)}{OptionsOf(extension.Options)};"));
-        Section(Grouped(message.Extends, scope), extend => WriteExtend(extend, scope));
+            extension => WriteLine($"extensions {FormatRanges(extension.Ranges)}{FormatInlineOptions(extension.Options)};"));
+        WriteSection(ArrangeExtends(message.Extends, scope), extend => WriteExtend(extend, scope));
         WriteTypes(message, scope);
     }
 
-    private void WriteReserved(IReadOnlyList<ProtoRange> ranges) => Line($"reserved {RangesOf(ranges)};");
+    private void WriteReserved(IReadOnlyList<ProtoRange> ranges) => WriteLine($"reserved {FormatRanges(ranges)};");
 
-    private void WriteOneOf(ProtoOneOf oneOf, string scope) => Block($"oneof {oneOf.Name} {{", () =>
+    private void WriteOneOf(ProtoOneOf oneOf, string scope) => WriteBlock($"oneof {oneOf.Name} {{", () =>
     {
-        Section(Sorted(oneOf.Options), WriteOption);
+        WriteSection(ArrangeOptions(oneOf.Options), WriteOption);
         WriteFields(oneOf.Fields, scope);
     });
 
@@ -95,25 +95,25 @@ internal sealed class ProtoWriter(ProtoTypes? types)
     {
         if (owner.Messages.Count + owner.Enums.Count > 0)
         {
-            BlankLine();
+            WriteBlankLine();
             owner.Messages.ForEach(message => WriteMessage(message, scope, $"message {message.Name} {{"));
             owner.Enums.ForEach(WriteEnum);
         }
     }
 
-    private void WriteEnum(ProtoEnum type) => Block($"enum {type.Name} {{", () =>
+    private void WriteEnum(ProtoEnum type) => WriteBlock($"enum {type.Name} {{", () =>
     {
         _text.Append('\n');
         ArrangeReserved(type.Reserved).ForEach(WriteReserved);
-        Sorted(type.Options).ForEach(WriteOption);
+        ArrangeOptions(type.Options).ForEach(WriteOption);
         foreach (var constant in ArrangeConstants(type.Constants))
         {
-            Line($"{constant.Name} = {constant.Number.ToString(CultureInfo.InvariantCulture)}{OptionsOf(constant.Options)};");
+            WriteLine($"{constant.Name} = {constant.Number.ToString(CultureInfo.InvariantCulture)}{FormatInlineOptions(constant.Options)};");
         }
     });
 
     private void WriteFields(IEnumerable<ProtoField> fields, string? scope) =>
-        Section(Sorted(fields), field => WriteField(field, scope));
+        WriteSection(ArrangeFields(fields), field => WriteField(field, scope));
 
     private void WriteField(ProtoField field, string? scope)
     {
@@ -122,26 +122,26 @@ internal sealed class ProtoWriter(ProtoTypes? types)
         var number = field.Number.ToString(CultureInfo.InvariantCulture);
         if (field.Group != null)
         {
-            WriteMessage(field.Group, scope, $"{label}group {field.Group.Name} = {number}{OptionsOf(field.Options)} {{");
+            WriteMessage(field.Group, scope, $"{label}group {field.Group.Name} = {number}{FormatInlineOptions(field.Options)} {{");
             return;
         }
 
-        var type = FullName(field.Type, scope);
+        var type = FormatTypeName(field.Type, scope);
         if (field.KeyType != null)
         {
             type = $"map<{field.KeyType}, {type}>";
         }
 
-        Line($"{label}{type} {field.Name} = {number}{OptionsOf(field.Options)};");
+        WriteLine($"{label}{type} {field.Name} = {number}{FormatInlineOptions(field.Options)};");
     }
 
     private void WriteExtend(ProtoExtend extend, string? scope) =>
-        Block($"extend {FullName(extend.Type, scope)} {{", () => WriteFields(extend.Fields, scope));
+        WriteBlock($"extend {FormatTypeName(extend.Type, scope)} {{", () => WriteFields(extend.Fields, scope));
 
-    private void WriteService(ProtoService service, string? scope) => Block($"service {service.Name} {{", () =>
+    private void WriteService(ProtoService service, string? scope) => WriteBlock($"service {service.Name} {{", () =>
     {
-        Section(Sorted(service.Options), WriteOption);
-        Section(service.Rpcs, rpc => WriteRpc(rpc, scope));
+        WriteSection(ArrangeOptions(service.Options), WriteOption);
+        WriteSection(service.Rpcs, rpc => WriteRpc(rpc, scope));
     });
 
     private void WriteRpc(ProtoRpc rpc, string? scope)
@@ -151,26 +151,26 @@ internal sealed class ProtoWriter(ProtoTypes? types)
         var opening = $"rpc {rpc.Name} ({request}) returns ({response})";
         if (rpc.Options.Count == 0)
         {
-            Line(opening + ";");
+            WriteLine(opening + ";");
             return;
         }
 
-        Line(opening + " {");
+        WriteLine(opening + " {");
         _depth++;
-        Sorted(rpc.Options).ForEach(WriteOption);
+        ArrangeOptions(rpc.Options).ForEach(WriteOption);
         _depth--;
-        Line("};");
+        WriteLine("};");
     }
 
-    private void WriteOption(ProtoOption option) => Line($"option {TextOf(option)};");
+    private void WriteOption(ProtoOption option) => WriteLine($"option {FormatOption(option)};");
 
     private string FormatRpcType(string type, bool isStream, string? scope)
     {
-        var name = FullName(type, scope);
+        var name = FormatTypeName(type, scope);
         return isStream ? "stream " + name : name;
     }
 
-    private string FullName(string type, string? scope)
+    private string FormatTypeName(string type, string? scope)
     {
         if (types != null && !ProtoTypes.Scalars.Contains(type) && types.Find(type, scope) is { } resolved)
         {
@@ -180,39 +180,39 @@ internal sealed class ProtoWriter(ProtoTypes? types)
         return type;
     }
 
-    private string OptionsOf(IReadOnlyList<ProtoOption> options)
+    private string FormatInlineOptions(IReadOnlyList<ProtoOption> options)
     {
         if (options.Count == 0)
         {
             return "";
         }
 
-        var arranged = Sorted(options);
+        var arranged = ArrangeOptions(options);
         if (arranged is [var option])
         {
-            return $" [{TextOf(option)}]";
+            return $" [{FormatOption(option)}]";
         }
 
-        return " " + List("[", arranged, TextOf, "]");
+        return " " + FormatList("[", arranged, FormatOption, "]");
     }
 
-    private string TextOf(ProtoOption option)
+    private string FormatOption(ProtoOption option)
     {
         if (option.Value.Items is [var item])
         {
-            return $"{option.Name} = [{TextOf(item)}]";
+            return $"{option.Name} = [{FormatValue(item)}]";
         }
 
-        return $"{option.Name} = {TextOf(option.Value)}";
+        return $"{option.Name} = {FormatValue(option.Value)}";
     }
 
-    private string TextOf(ProtoValue value) => value switch
+    private string FormatValue(ProtoValue value) => value switch
     {
-        { Text: { } text } => $"\"{Escape(text)}\"",
-        { Members: { } members } => List("{", ArrangeMembers(members), FormatMember, "}"),
-        { Items: [var item] } when IsNormalized => TextOf(item),
-        { Items: { } items } => List("[", items, TextOf, "]"),
-        _ when IsNormalized => ProtoOptions.WordOf(value.Word!),
+        { Text: { } text } => $"\"{EscapeString(text)}\"",
+        { Members: { } members } => FormatList("{", ArrangeMembers(members), FormatMember, "}"),
+        { Items: [var item] } when IsNormalized => FormatValue(item),
+        { Items: { } items } => FormatList("[", items, FormatValue, "]"),
+        _ when IsNormalized => ProtoOptions.NormalizeWord(value.Word!),
         _ => value.Word!,
     };
 
@@ -221,13 +221,13 @@ internal sealed class ProtoWriter(ProtoTypes? types)
         var name = member.Name;
         if (IsNormalized && name is ['[', .. var extension, ']'])
         {
-            name = $"[{FullNameOfOption(extension)}]";
+            name = $"[{QualifyOptionName(extension)}]";
         }
 
-        return $"{name}: {TextOf(member.Value)}";
+        return $"{name}: {FormatValue(member.Value)}";
     }
 
-    private string List<T>(string opening, IReadOnlyList<T> items, Func<T, string> formatItem, string closing)
+    private string FormatList<T>(string opening, IReadOnlyList<T> items, Func<T, string> formatItem, string closing)
     {
         _depth++;
         var itemIndent = new string(' ', IndentWidth * _depth);
@@ -238,13 +238,13 @@ internal sealed class ProtoWriter(ProtoTypes? types)
         return $"{opening}\n{lines}{lastLineBreak}{closingIndent}{closing}";
     }
 
-    private string RangesOf(IReadOnlyList<ProtoRange> ranges) => string.Join(", ", ranges.Select(FormatRange));
+    private string FormatRanges(IReadOnlyList<ProtoRange> ranges) => string.Join(", ", ranges.Select(FormatRange));
 
     private string FormatRange(ProtoRange range)
     {
         if (range.Name != null)
         {
-            return $"\"{Escape(range.Name)}\"";
+            return $"\"{EscapeString(range.Name)}\"";
         }
 
         var first = range.From.ToString(CultureInfo.InvariantCulture);
@@ -292,7 +292,7 @@ internal sealed class ProtoWriter(ProtoTypes? types)
         return constants.OrderBy(constant => constant.Number).ThenBy(constant => constant.Name, StringComparer.Ordinal);
     }
 
-    private List<ProtoExtend> Grouped(List<ProtoExtend> extends, string? scope)
+    private List<ProtoExtend> ArrangeExtends(List<ProtoExtend> extends, string? scope)
     {
         if (!IsNormalized)
         {
@@ -300,7 +300,7 @@ internal sealed class ProtoWriter(ProtoTypes? types)
         }
 
         return extends
-            .GroupBy(extend => FullName(extend.Type, scope))
+            .GroupBy(extend => FormatTypeName(extend.Type, scope))
             .Select(group => new ProtoExtend(group.Key, [.. group.SelectMany(extend => extend.Fields)]))
             .ToList();
     }
@@ -319,10 +319,10 @@ internal sealed class ProtoWriter(ProtoTypes? types)
             .ToList();
     }
 
-    private List<ProtoOption> Sorted(IReadOnlyList<ProtoOption> options) =>
-        IsNormalized ? ProtoOptions.Normalize(options, FullNameOfOption) : [.. options];
+    private List<ProtoOption> ArrangeOptions(IReadOnlyList<ProtoOption> options) =>
+        IsNormalized ? ProtoOptions.Normalize(options, QualifyOptionName) : [.. options];
 
-    private List<ProtoField> Sorted(IEnumerable<ProtoField> fields) => IsNormalized ? [.. fields.OrderBy(field => field.Number)] : [.. fields];
+    private List<ProtoField> ArrangeFields(IEnumerable<ProtoField> fields) => IsNormalized ? [.. fields.OrderBy(field => field.Number)] : [.. fields];
 
     /// <summary>Normalized text has one statement for each range, and numbers before names.</summary>
     private List<IReadOnlyList<ProtoRange>> ArrangeReserved(IReadOnlyList<IReadOnlyList<ProtoRange>> reserved)
@@ -340,11 +340,11 @@ internal sealed class ProtoWriter(ProtoTypes? types)
     }
 
     /// <summary>Writes a blank line and then the parts, if there are any.</summary>
-    private void Section<T>(IReadOnlyList<T> parts, Action<T> write)
+    private void WriteSection<T>(IReadOnlyList<T> parts, Action<T> write)
     {
         if (parts.Count > 0)
         {
-            BlankLine();
+            WriteBlankLine();
             foreach (var part in parts)
             {
                 write(part);
@@ -353,7 +353,7 @@ internal sealed class ProtoWriter(ProtoTypes? types)
     }
 
     /// <summary>In nested messages, blank lines are indented too, one level less than the lines around them.</summary>
-    private void BlankLine()
+    private void WriteBlankLine()
     {
         var isAtLineStart = _text.Length > 0 && _text[^1] == '\n';
         if (isAtLineStart)
@@ -365,7 +365,7 @@ internal sealed class ProtoWriter(ProtoTypes? types)
     }
 
     /// <summary>Writes no line break after the opening brace: the blank line that begins the first section ends that line.</summary>
-    private void Block(string opening, Action writeContent)
+    private void WriteBlock(string opening, Action writeContent)
     {
         _text.Append(' ', IndentWidth * _depth).Append(opening);
         _depth++;
@@ -380,9 +380,9 @@ internal sealed class ProtoWriter(ProtoTypes? types)
         _text.Append("}\n");
     }
 
-    private void Line(string text) => _text.Append(' ', IndentWidth * _depth).Append(text).Append('\n');
+    private void WriteLine(string text) => _text.Append(' ', IndentWidth * _depth).Append(text).Append('\n');
 
-    private static string Escape(string text)
+    private static string EscapeString(string text)
     {
         var escaped = new StringBuilder(text.Length);
         foreach (var c in text)

@@ -18,13 +18,13 @@ internal sealed class ProtobufSchema : ParsedSchema
         CanonicalText = ProtoWriter.Write(file);
         _normalizedText = new Lazy<string>(() => ProtoWriter.Write(file, types));
         var firstTypeName = file.Content.Messages.FirstOrDefault()?.Name ?? file.Content.Enums.FirstOrDefault()?.Name;
-        Name = firstTypeName == null ? null : ProtoTypes.Within(file.Package, firstTypeName);
+        Name = firstTypeName == null ? null : ProtoTypes.QualifyName(file.Package, firstTypeName);
     }
 
     public ProtoShapes Shapes => _shapes;
 
     /// <summary>The full names of the file's own top-level messages.</summary>
-    public IReadOnlyList<string> MessageNames => [.. _file.Content.Messages.Select(message => ProtoTypes.Within(_file.Package, message.Name))];
+    public IReadOnlyList<string> MessageNames => [.. _file.Content.Messages.Select(message => ProtoTypes.QualifyName(_file.Package, message.Name))];
 
     public override SchemaFormat Format => SchemaFormat.Protobuf;
 
@@ -36,24 +36,24 @@ internal sealed class ProtobufSchema : ParsedSchema
 
     public static ProtobufSchema Parse(string text, IReadOnlyList<ReferencedSchema> references, bool isRegistered)
     {
-        var referenced = References.InOrder(references)
-            .ToDictionary(reference => reference.Name, reference => ParseFile(SchemaText.Clean(reference.Text)));
+        var referenced = References.SortByDependency(references)
+            .ToDictionary(reference => reference.Name, reference => ParseFile(SchemaText.CheckLengthAndTrimBom(reference.Text)));
         var file = ParseFile(text);
         return new ProtobufSchema(file, new ProtoTypes(file, referenced, isStrict: !isRegistered));
     }
 
     public override string TextAs(string? format) => format == "serialized" ? ProtoDescriptorWriter.WriteBase64(_file, _types) : CanonicalText;
 
-    public override IJsonCodec CreateJsonCodec(IReadOnlyList<int>? messageIndexes = null) => new ProtoJsonCodec(_shapes, ShapeOf(messageIndexes));
+    public override IJsonCodec CreateJsonCodec(IReadOnlyList<int>? messageIndexes = null) => new ProtoJsonCodec(_shapes, GetMessageShape(messageIndexes));
 
     public override bool IsData(ReadOnlySpan<byte> data, IReadOnlyList<int>? messageIndexes = null)
     {
-        if (MessageAt(messageIndexes) is not { } message)
+        if (FindMessage(messageIndexes) is not { } message)
         {
             return false;
         }
 
-        var shape = _shapes.Of(message);
+        var shape = _shapes.GetOrCreateShape(message);
         return ProtoChecker.Check(shape, data) switch
         {
             ProtoCompatibility.Complete => true,
@@ -79,26 +79,26 @@ internal sealed class ProtobufSchema : ParsedSchema
     /// <summary>Reads the data directly as this schema's message of the same name, as every Protobuf reader does.</summary>
     private protected override IJsonReader CreateReader(ParsedSchema writer, IReadOnlyList<int>? messageIndexes)
     {
-        var name = ((ProtobufSchema)writer).ShapeOf(messageIndexes).Name;
+        var name = ((ProtobufSchema)writer).GetMessageShape(messageIndexes).Name;
         var shape = _shapes.Find(name) ?? throw new FormatException($"The schema has no message '{name}'.");
         return new ProtoJsonReader(_shapes, shape);
     }
 
     /// <exception cref="FormatException">The file has no such message.</exception>
-    public ProtoShape ShapeOf(IReadOnlyList<int>? messageIndexes)
+    public ProtoShape GetMessageShape(IReadOnlyList<int>? messageIndexes)
     {
-        if (MessageAt(messageIndexes) is not { } message)
+        if (FindMessage(messageIndexes) is not { } message)
         {
             throw new FormatException($"The schema has no message at the place '{string.Join('/', messageIndexes ?? [])}'.");
         }
 
-        return _shapes.Of(message);
+        return _shapes.GetOrCreateShape(message);
     }
 
-    /// <summary>The position of a message in the file: the reverse of <see cref="ShapeOf"/>.</summary>
+    /// <summary>The position of a message in the file: the reverse of <see cref="GetMessageShape"/>.</summary>
     /// <param name="name">The full name, including the package and the enclosing messages.</param>
     /// <returns>Null if the file has no message with that name.</returns>
-    public IReadOnlyList<int>? IndexesOf(string name)
+    public IReadOnlyList<int>? FindMessageIndexes(string name)
     {
         var enclosing = _file.Content;
         var scope = _file.Package;
@@ -106,7 +106,7 @@ internal sealed class ProtobufSchema : ParsedSchema
         while (scope != name)
         {
             var index = enclosing.Messages.FindIndex(
-                message => IsSameOrNested(name, ProtoTypes.Within(scope, message.Name)));
+                message => IsSameOrNested(name, ProtoTypes.QualifyName(scope, message.Name)));
             if (index < 0)
             {
                 return null;
@@ -114,7 +114,7 @@ internal sealed class ProtobufSchema : ParsedSchema
 
             indexes.Add(index);
             enclosing = enclosing.Messages[index];
-            scope = ProtoTypes.Within(scope, enclosing.Name);
+            scope = ProtoTypes.QualifyName(scope, enclosing.Name);
         }
 
         return indexes.Count > 0 ? indexes : null;
@@ -123,7 +123,7 @@ internal sealed class ProtobufSchema : ParsedSchema
     private static bool IsSameOrNested(string name, string outerName) =>
         $"{name}.".StartsWith($"{outerName}.", StringComparison.Ordinal);
 
-    private ProtoMessage? MessageAt(IReadOnlyList<int>? messageIndexes)
+    private ProtoMessage? FindMessage(IReadOnlyList<int>? messageIndexes)
     {
         if (messageIndexes is null or { Count: 0 })
         {

@@ -18,48 +18,48 @@ public sealed class InMemorySchemaRegistry : ISchemaRegistry
 
     /// <inheritdoc/>
     public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) =>
-        Respond(() => Find(schema => schema.Id == id, $"Schema {id} not found."));
+        RunUnderLock(() => GetWithoutSubject(schema => schema.Id == id, $"Schema {id} not found."));
 
     /// <inheritdoc/>
     public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) =>
-        Respond(() => Find(schema => schema.Guid == guid, $"Schema {guid} not found."));
+        RunUnderLock(() => GetWithoutSubject(schema => schema.Guid == guid, $"Schema {guid} not found."));
 
     /// <inheritdoc/>
     public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
-        Respond(() => VersionOf(subject, version).Registered);
+        RunUnderLock(() => GetVersionEntry(subject, version).Registered);
 
     /// <inheritdoc/>
     public ValueTask<RegisteredSchema> FindAsync(
         string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
-        Respond(() => LookUpSchema(subject, schema, normalize));
+        RunUnderLock(() => LookUpSchema(subject, schema, normalize));
 
     /// <inheritdoc/>
     public ValueTask<RegisteredSchema> RegisterAsync(
         string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
-        Respond(() => RegisterSchema(subject, schema, normalize));
+        RunUnderLock(() => RegisterSchema(subject, schema, normalize));
 
     private RegisteredSchema LookUpSchema(string subject, SchemaDefinition schema, bool normalize)
     {
-        var equalSchemas = Same(schema, Parse(schema), normalize);
+        var equalSchemas = FindEqualSchemas(schema, ParseDefinition(schema), normalize);
         if (equalSchemas.FirstOrDefault(registered => registered.Subject == subject) is { } existing)
         {
             return existing;
         }
 
-        var errorCode = VersionsOf(subject).Count == 0 ? UnknownSubject : UnknownSchema;
+        var errorCode = GetVersions(subject).Count == 0 ? UnknownSubject : UnknownSchema;
         throw new RegistryException(errorCode, $"The subject '{subject}' does not have this schema.");
     }
 
     private RegisteredSchema RegisterSchema(string subject, SchemaDefinition schema, bool normalize)
     {
-        var parsed = Parse(schema);
-        var equalSchemas = Same(schema, parsed, normalize).ToList();
+        var parsed = ParseDefinition(schema);
+        var equalSchemas = FindEqualSchemas(schema, parsed, normalize).ToList();
         if (equalSchemas.Find(registered => registered.Subject == subject) is { } existing)
         {
             return existing;
         }
 
-        var versions = VersionsOf(subject);
+        var versions = GetVersions(subject);
         if (versions is [.., var last] && parsed.FindProblemsReading(last.Registered.Schema) is { Count: > 0 } problems)
         {
             throw new RegistryException(
@@ -75,7 +75,7 @@ public sealed class InMemorySchemaRegistry : ISchemaRegistry
         return added;
     }
 
-    private ValueTask<RegisteredSchema> Respond(Func<RegisteredSchema> operation)
+    private ValueTask<RegisteredSchema> RunUnderLock(Func<RegisteredSchema> operation)
     {
         lock (_lock)
         {
@@ -90,7 +90,7 @@ public sealed class InMemorySchemaRegistry : ISchemaRegistry
         }
     }
 
-    private RegisteredSchema Find(Func<RegisteredSchema, bool> predicate, string notFoundMessage)
+    private RegisteredSchema GetWithoutSubject(Func<RegisteredSchema, bool> predicate, string notFoundMessage)
     {
         if (_entries.Select(entry => entry.Registered).FirstOrDefault(predicate) is not { } found)
         {
@@ -100,11 +100,11 @@ public sealed class InMemorySchemaRegistry : ISchemaRegistry
         return found with { Subject = null, Version = null };
     }
 
-    private List<Entry> VersionsOf(string subject) => _entries.FindAll(entry => entry.Registered.Subject == subject);
+    private List<Entry> GetVersions(string subject) => _entries.FindAll(entry => entry.Registered.Subject == subject);
 
-    private Entry VersionOf(string subject, int? version)
+    private Entry GetVersionEntry(string subject, int? version)
     {
-        if (VersionsOf(subject) is not { Count: > 0 } versions)
+        if (GetVersions(subject) is not { Count: > 0 } versions)
         {
             throw new RegistryException(UnknownSubject, $"Subject '{subject}' not found.");
         }
@@ -113,7 +113,7 @@ public sealed class InMemorySchemaRegistry : ISchemaRegistry
             ?? throw new RegistryException(UnknownVersion, $"Version {version} of '{subject}' not found.");
     }
 
-    private IEnumerable<RegisteredSchema> Same(SchemaDefinition schema, ParsedSchema parsed, bool normalize) =>
+    private IEnumerable<RegisteredSchema> FindEqualSchemas(SchemaDefinition schema, ParsedSchema parsed, bool normalize) =>
         from entry in _entries
         where entry.Definition.Format == schema.Format && entry.Definition.References.SequenceEqual(schema.References)
         where GetComparedText(entry.Registered.Schema, normalize) == GetComparedText(parsed, normalize)
@@ -122,11 +122,11 @@ public sealed class InMemorySchemaRegistry : ISchemaRegistry
     private static string GetComparedText(ParsedSchema schema, bool normalize) =>
         normalize ? schema.NormalizedText : schema.CanonicalText;
 
-    private ParsedSchema Parse(SchemaDefinition schema)
+    private ParsedSchema ParseDefinition(SchemaDefinition schema)
     {
         try
         {
-            return ParsedSchema.Parse(schema.Format, schema.Text, Resolve(schema));
+            return ParsedSchema.Parse(schema.Format, schema.Text, ResolveReferences(schema));
         }
         catch (InvalidSchemaException e)
         {
@@ -134,13 +134,13 @@ public sealed class InMemorySchemaRegistry : ISchemaRegistry
         }
     }
 
-    private List<ReferencedSchema> Resolve(SchemaDefinition schema)
+    private List<ReferencedSchema> ResolveReferences(SchemaDefinition schema)
     {
         var resolved = new List<ReferencedSchema>();
         foreach (var reference in schema.References)
         {
-            var definition = VersionOf(reference.Subject, reference.Version).Definition;
-            resolved.Add(new ReferencedSchema(reference.Name, definition.Text, Resolve(definition)));
+            var definition = GetVersionEntry(reference.Subject, reference.Version).Definition;
+            resolved.Add(new ReferencedSchema(reference.Name, definition.Text, ResolveReferences(definition)));
         }
 
         return resolved;

@@ -65,18 +65,18 @@ public sealed record SchemaRule(
 /// <summary>The rules of a schema (<c>ruleSet</c>), and the tags and properties from its metadata that the rules use.</summary>
 public sealed class SchemaRules
 {
-    private static readonly char[] PathMarks = ['$', '.', '*', '?', '[', ']'];
+    private static readonly char[] PathSyntaxCharacters = ['$', '.', '*', '?', '[', ']'];
 
-    private readonly Lazy<IReadOnlyList<(Regex Path, IReadOnlyList<string> Tags)>> _patterns;
+    private readonly Lazy<IReadOnlyList<(Regex Path, IReadOnlyList<string> Tags)>> _tagPatterns;
 
     private SchemaRules(JsonElement ruleSet, JsonElement metadata)
     {
-        DomainRules = RulesOf(ruleSet, "domainRules", RuleMode.WriteRead);
-        MigrationRules = RulesOf(ruleSet, "migrationRules", RuleMode.UpDown);
-        EncodingRules = RulesOf(ruleSet, "encodingRules", RuleMode.WriteRead);
-        Tags = MembersOf(metadata, "tags").ToDictionary(tag => tag.Name, tag => TextsOf(tag.Value));
-        Properties = MembersOf(metadata, "properties").ToDictionary(property => property.Name, property => property.Value.ToString());
-        _patterns = new(() => [.. Tags.Select(tag => (PatternOf(tag.Key), tag.Value))]);
+        DomainRules = ReadEnabledRules(ruleSet, "domainRules", RuleMode.WriteRead);
+        MigrationRules = ReadEnabledRules(ruleSet, "migrationRules", RuleMode.UpDown);
+        EncodingRules = ReadEnabledRules(ruleSet, "encodingRules", RuleMode.WriteRead);
+        Tags = ReadMembers(metadata, "tags").ToDictionary(tag => tag.Name, tag => ReadStrings(tag.Value));
+        Properties = ReadMembers(metadata, "properties").ToDictionary(property => property.Name, property => property.Value.ToString());
+        _tagPatterns = new(() => [.. Tags.Select(tag => (CompilePathPattern(tag.Key), tag.Value))]);
     }
 
     /// <summary>The rules that run when data is written or read.</summary>
@@ -106,7 +106,7 @@ public sealed class SchemaRules
     /// <summary>The tags that the metadata gives a field.</summary>
     /// <param name="fullName">The field's name, qualified by its record: <c>shop.Order.price</c>.</param>
     public IEnumerable<string> TagsOf(string fullName) =>
-        _patterns.Value.Where(pattern => pattern.Path.IsMatch(fullName)).SelectMany(pattern => pattern.Tags);
+        _tagPatterns.Value.Where(pattern => pattern.Path.IsMatch(fullName)).SelectMany(pattern => pattern.Tags);
 
     /// <summary>Finds out whether another version would write in clear what these rules encrypt in their own schema.</summary>
     /// <remarks>
@@ -141,7 +141,7 @@ public sealed class SchemaRules
     /// <returns>Null if there is no rule for clients to run, as with almost all schemas.</returns>
     public static SchemaRules? Of(JsonElement? metadata, JsonElement? ruleSet)
     {
-        if (ruleSet is not { ValueKind: JsonValueKind.Object } set || TextOf(set, "enableAt") is not (null or "ALL" or "CLIENT"))
+        if (ruleSet is not { ValueKind: JsonValueKind.Object } set || ReadString(set, "enableAt") is not (null or "ALL" or "CLIENT"))
         {
             return null;
         }
@@ -170,12 +170,12 @@ public sealed class SchemaRules
 
     private static bool HasAllNamesOfPath(ParsedSchema schema, string path)
     {
-        var names = path.Split(PathMarks).Where(segment => !segment.All(char.IsAsciiDigit));
+        var names = path.Split(PathSyntaxCharacters).Where(segment => !segment.All(char.IsAsciiDigit));
         return names.All(schema.Mentions);
     }
 
     /// <summary>In a path, <c>*</c> matches any text without a dot, and <c>**</c> matches any text.</summary>
-    private static Regex PatternOf(string path)
+    private static Regex CompilePathPattern(string path)
     {
         var escaped = Regex.Escape(path.Replace("**.*", "**", StringComparison.Ordinal));
         var pattern = escaped
@@ -185,7 +185,7 @@ public sealed class SchemaRules
         return new Regex($@"\A{pattern}\z", RegexOptions.NonBacktracking | RegexOptions.CultureInvariant);
     }
 
-    private static List<SchemaRule> RulesOf(JsonElement ruleSet, string listName, RuleMode defaultMode)
+    private static List<SchemaRule> ReadEnabledRules(JsonElement ruleSet, string listName, RuleMode defaultMode)
     {
         if (!TryGetMember(ruleSet, listName, JsonValueKind.Array, out var rules))
         {
@@ -194,20 +194,20 @@ public sealed class SchemaRules
 
         return rules.EnumerateArray()
             .Where(rule => rule.ValueKind == JsonValueKind.Object)
-            .Select(rule => RuleOf(rule, defaultMode))
+            .Select(rule => ReadRule(rule, defaultMode))
             .Where(rule => !rule.Disabled)
             .ToList();
     }
 
-    private static SchemaRule RuleOf(JsonElement rule, RuleMode defaultMode)
+    private static SchemaRule ReadRule(JsonElement rule, RuleMode defaultMode)
     {
-        var kindName = TextOf(rule, "kind") ?? nameof(RuleKind.Transform);
+        var kindName = ReadString(rule, "kind") ?? nameof(RuleKind.Transform);
         if (!Enum.TryParse<RuleKind>(kindName, ignoreCase: true, out var kind))
         {
             kind = RuleKind.Condition;
         }
 
-        var modeName = TextOf(rule, "mode") ?? defaultMode.ToString();
+        var modeName = ReadString(rule, "mode") ?? defaultMode.ToString();
         if (!Enum.TryParse<RuleMode>(modeName, ignoreCase: true, out var mode))
         {
             mode = defaultMode;
@@ -224,25 +224,25 @@ public sealed class SchemaRules
             problem = $"There is no mode of rules '{modeName}'.";
         }
 
-        var tags = rule.TryGetProperty("tags", out var tagsJson) ? TextsOf(tagsJson) : [];
+        var tags = rule.TryGetProperty("tags", out var tagsJson) ? ReadStrings(tagsJson) : [];
         return new SchemaRule(
-            TextOf(rule, "name") ?? "",
-            TextOf(rule, "doc"),
+            ReadString(rule, "name") ?? "",
+            ReadString(rule, "doc"),
             kind,
             mode,
-            TextOf(rule, "type")?.ToUpperInvariant() ?? "",
+            ReadString(rule, "type")?.ToUpperInvariant() ?? "",
             tags,
-            MembersOf(rule, "params").ToDictionary(member => member.Name, member => member.Value.ToString()),
-            TextOf(rule, "expr"),
-            TextOf(rule, "onSuccess"),
-            TextOf(rule, "onFailure"),
+            ReadMembers(rule, "params").ToDictionary(member => member.Name, member => member.Value.ToString()),
+            ReadString(rule, "expr"),
+            ReadString(rule, "onSuccess"),
+            ReadString(rule, "onFailure"),
             Disabled: TryGetMember(rule, "disabled", JsonValueKind.True, out _))
         {
             Problem = problem,
         };
     }
 
-    private static IEnumerable<JsonProperty> MembersOf(JsonElement json, string name)
+    private static IEnumerable<JsonProperty> ReadMembers(JsonElement json, string name)
     {
         if (!TryGetMember(json, name, JsonValueKind.Object, out var value))
         {
@@ -252,10 +252,10 @@ public sealed class SchemaRules
         return value.EnumerateObject().DistinctBy(member => member.Name);
     }
 
-    private static IReadOnlyList<string> TextsOf(JsonElement json) =>
+    private static IReadOnlyList<string> ReadStrings(JsonElement json) =>
         json.ValueKind == JsonValueKind.Array ? [.. json.EnumerateArray().Select(element => element.ToString())] : [];
 
-    private static string? TextOf(JsonElement json, string name) =>
+    private static string? ReadString(JsonElement json, string name) =>
         TryGetMember(json, name, JsonValueKind.String, out var value) ? value.GetString() : null;
 
     private static bool TryGetMember(JsonElement json, string name, JsonValueKind kind, out JsonElement value)

@@ -62,7 +62,7 @@ internal sealed record DataType(DataKind Kind)
     public DataType? Item { get; init; }
 
     /// <param name="stated">JDBC sources state 0 for a number without limits.</param>
-    public static int PrecisionOf(int? stated) => stated is > 0 ? stated.Value : DefaultPrecision;
+    public static int GetPrecisionOrDefault(int? stated) => stated is > 0 ? stated.Value : DefaultPrecision;
 
     public DataType Optional() => IsOptional ? this : this with { IsOptional = true };
 }

@@ -6,31 +6,31 @@ namespace Milena.Schemas;
 internal sealed class TypeNesting<TPart, TType>(TypeRules rules)
     where TPart : class
 {
-    private readonly Dictionary<TPart, TType> _known = [];
-    private readonly HashSet<TPart> _around = [];
+    private readonly Dictionary<TPart, TType> _types = [];
+    private readonly HashSet<TPart> _enclosingParts = [];
 
     /// <exception cref="FormatException">The part contains itself, or is nested too deeply.</exception>
-    public TType Find(TPart part, string name, Func<TType> make)
+    public TType GetOrCreateType(TPart part, string name, Func<TType> make)
     {
-        if (_known.TryGetValue(part, out var cached))
+        if (_types.TryGetValue(part, out var cached))
         {
             return cached;
         }
 
-        if (_around.Contains(part))
+        if (_enclosingParts.Contains(part))
         {
             throw new FormatException($"The type {name} holds itself, and {rules.User} has no such types.");
         }
 
-        if (_around.Count == rules.MaxDepth)
+        if (_enclosingParts.Count == rules.MaxDepth)
         {
             throw new FormatException($"The schema's types are nested more than {rules.MaxDepth} levels deep.");
         }
 
-        _around.Add(part);
+        _enclosingParts.Add(part);
         var type = make();
-        _around.Remove(part);
-        _known[part] = type;
+        _enclosingParts.Remove(part);
+        _types[part] = type;
         return type;
     }
 }

@@ -24,12 +24,12 @@ internal abstract class ValueCodec(DataType type)
 
     private static ProtobufCodec CreateProtobufCodec(ProtobufSchema file, IReadOnlyList<int> messageIndexes, ValueForm form)
     {
-        var messageName = file.ShapeOf(messageIndexes).Name;
-        var plan = new ProtoPlans(file, form.Rules).Of(messageName);
+        var messageName = file.GetMessageShape(messageIndexes).Name;
+        var plan = new ProtoPlans(file, form.Rules).GetOrCreatePlan(messageName);
         return new ProtobufCodec(plan, form);
     }
 
-    private sealed class AvroCodec(AvroType schema, ValueForm form) : ValueCodec(new AvroTypes(form).Of(schema))
+    private sealed class AvroCodec(AvroType schema, ValueForm form) : ValueCodec(new AvroTypes(form).MapType(schema))
     {
         public override void Write(object? value, IBufferWriter<byte> destination)
         {

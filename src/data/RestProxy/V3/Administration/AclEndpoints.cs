@@ -20,48 +20,48 @@ internal static class AclEndpoints
     {
         QueryParameter[] filter = [ResourceType, ResourceName, PatternType, Principal, Host, Operation, Permission];
         QueryParameter[] requiredToDelete = [ResourceType, PatternType, Operation, Permission];
-        routes.Get("/acls", List, new RouteDoc("The permissions that a filter matches.") { Response = typeof(Collection<AclData>), Query = filter });
-        routes.Post("/acls", Create, new RouteDoc("Creates a permission.") { Body = typeof(CreateAclRequest), Status = 201 });
-        routes.Post("/acls:batch", CreateSeveral, new RouteDoc("Creates permissions.") { Body = typeof(CreateAclsRequest), Status = 204 });
-        routes.Delete("/acls", Delete, new RouteDoc("Deletes the permissions that a filter matches.")
+        routes.Get("/acls", ListAclsAsync, new RouteDoc("The permissions that a filter matches.") { Response = typeof(Collection<AclData>), Query = filter });
+        routes.Post("/acls", CreateAclAsync, new RouteDoc("Creates a permission.") { Body = typeof(CreateAclRequest), Status = 201 });
+        routes.Post("/acls:batch", CreateAclBatchAsync, new RouteDoc("Creates permissions.") { Body = typeof(CreateAclsRequest), Status = 204 });
+        routes.Delete("/acls", DeleteAclsAsync, new RouteDoc("Deletes the permissions that a filter matches.")
         {
             Response = typeof(DeletedAcls),
             Query = [.. filter.Select(parameter => parameter with { IsRequired = requiredToDelete.Contains(parameter) })],
         });
     }
 
-    private static async Task List(ClusterRequest request)
+    private static async Task ListAclsAsync(ClusterRequest request)
     {
-        var rules = await request.Admin.DescribeAclsAsync(FilterOf(request, isStrict: false), request.Cancellation);
+        var rules = await request.Admin.DescribeAclsAsync(ReadFilter(request, isStrict: false), request.Cancellation);
         var place = new Place($"{request.Cluster.Url}/acls{request.Http.Request.QueryString}", "");
         var acls = rules.Select(rule => AclData.Of(request.Cluster, request.ClusterId, rule));
         await request.RespondAsync(Collection<AclData>.Of(AclData.Name, place, acls), V3Json.Relaxed.CollectionAclData);
     }
 
-    private static async Task Create(ClusterRequest request)
+    private static async Task CreateAclAsync(ClusterRequest request)
     {
-        var rule = ToRule(await request.ReadAsync(V3Json.Relaxed.CreateAclRequest));
+        var rule = ParseAclRule(await request.ReadBodyAsync(V3Json.Relaxed.CreateAclRequest));
         (await request.Admin.CreateAclsAsync([rule], request.Cancellation)).ThrowIfFailed();
-        request.Http.Response.Headers.Location = AclData.UrlOf(request.Cluster, rule);
+        request.Http.Response.Headers.Location = AclData.BuildUrl(request.Cluster, rule);
         request.Http.Response.StatusCode = StatusCodes.Status201Created;
     }
 
-    private static async Task CreateSeveral(ClusterRequest request)
+    private static async Task CreateAclBatchAsync(ClusterRequest request)
     {
-        var body = await request.ReadAsync(V3Json.Relaxed.CreateAclsRequest);
+        var body = await request.ReadBodyAsync(V3Json.Relaxed.CreateAclsRequest);
         if (body.Data is not { Count: > 0 } data)
         {
-            throw V3Errors.Payload("The data is a list of permissions.");
+            throw V3Errors.InvalidPayload("The data is a list of permissions.");
         }
 
-        var rules = data.Select(ToRule).Distinct().ToList();
+        var rules = data.Select(ParseAclRule).Distinct().ToList();
         (await request.Admin.CreateAclsAsync(rules, request.Cancellation)).ThrowIfFailed();
-        await request.RespondDone();
+        await request.RespondNoContentAsync();
     }
 
-    private static async Task Delete(ClusterRequest request)
+    private static async Task DeleteAclsAsync(ClusterRequest request)
     {
-        var filter = FilterOf(request, isStrict: true);
+        var filter = ReadFilter(request, isStrict: true);
         var results = await request.Admin.DeleteAclsAsync([filter], request.Cancellation);
         var deleted = results[filter].Select(rule => AclData.Of(request.Cluster, request.ClusterId, rule));
         await request.RespondAsync(new DeletedAcls([.. deleted]), V3Json.Relaxed.DeletedAcls);
@@ -70,7 +70,7 @@ internal static class AclEndpoints
     /// <param name="isStrict">
     /// Whether a missing parameter is an error. For deletions it is, because an omission would otherwise delete everything.
     /// </param>
-    private static AclFilter FilterOf(ClusterRequest request, bool isStrict)
+    private static AclFilter ReadFilter(ClusterRequest request, bool isStrict)
     {
         return new AclFilter(
             ReadEnum(ResourceType, AclResourceType.Any),
@@ -81,7 +81,7 @@ internal static class AclEndpoints
             ReadEnum(PatternType, AclPattern.Any),
             ReadText(Host));
 
-        string? ReadText(QueryParameter parameter) => request.Query(parameter.Name) is { Length: > 0 } text ? text : null;
+        string? ReadText(QueryParameter parameter) => request.GetQueryValue(parameter.Name) is { Length: > 0 } text ? text : null;
 
         T ReadEnum<T>(QueryParameter parameter, T any)
             where T : struct, Enum
@@ -92,24 +92,24 @@ internal static class AclEndpoints
                 return any;
             }
 
-            return Parse<T>(parameter.Name, text);
+            return ParseEnum<T>(parameter.Name, text);
         }
     }
 
-    private static AclRule ToRule(CreateAclRequest? body)
+    private static AclRule ParseAclRule(CreateAclRequest? body)
     {
         if (body is not { ResourceName: { } name, Principal: { } principal })
         {
-            throw V3Errors.Payload("A permission needs resource_type, resource_name, pattern_type, principal, host, operation and permission.");
+            throw V3Errors.InvalidPayload("A permission needs resource_type, resource_name, pattern_type, principal, host, operation and permission.");
         }
 
         var rule = new AclRule(
-            Parse<AclResourceType>(ResourceType.Name, body.ResourceType),
+            ParseEnum<AclResourceType>(ResourceType.Name, body.ResourceType),
             name,
             principal,
-            Parse<AclOperation>(Operation.Name, body.Operation),
-            Parse<AclPermission>(Permission.Name, body.Permission),
-            Parse<AclPattern>(PatternType.Name, body.PatternType),
+            ParseEnum<AclOperation>(Operation.Name, body.Operation),
+            ParseEnum<AclPermission>(Permission.Name, body.Permission),
+            ParseEnum<AclPattern>(PatternType.Name, body.PatternType),
             body.Host ?? "*");
         var isFilter = rule.ResourceType == AclResourceType.Any
             || rule.Pattern is AclPattern.Any or AclPattern.Match
@@ -123,7 +123,7 @@ internal static class AclEndpoints
         return rule;
     }
 
-    private static T Parse<T>(string name, string? text)
+    private static T ParseEnum<T>(string name, string? text)
         where T : struct, Enum
     {
         if (text is { Length: > 0 } && Names.TryParse<T>(text, out var value))

@@ -8,13 +8,13 @@ internal static class ClusterEndpoints
 {
     public static void Map(ClusterRoutes routes)
     {
-        routes.GetClusters(ListClusters, new RouteDoc("The clusters that the proxy serves: one.") { Response = typeof(Collection<ClusterData>) });
-        routes.Get("", GetCluster, new RouteDoc("The cluster.") { Response = typeof(ClusterData) });
-        routes.Get("/brokers", ListBrokers, new RouteDoc("The brokers.") { Response = typeof(Collection<BrokerData>) });
-        routes.Get("/brokers/{broker_id}", GetBroker, new RouteDoc("A broker.") { Response = typeof(BrokerData) });
+        routes.GetClusters(ListClustersAsync, new RouteDoc("The clusters that the proxy serves: one.") { Response = typeof(Collection<ClusterData>) });
+        routes.Get("", GetClusterAsync, new RouteDoc("The cluster.") { Response = typeof(ClusterData) });
+        routes.Get("/brokers", ListBrokersAsync, new RouteDoc("The brokers.") { Response = typeof(Collection<BrokerData>) });
+        routes.Get("/brokers/{broker_id}", GetBrokerAsync, new RouteDoc("A broker.") { Response = typeof(BrokerData) });
     }
 
-    private static async Task ListClusters(ClusterRequest request)
+    private static async Task ListClustersAsync(ClusterRequest request)
     {
         var description = await request.Admin.DescribeClusterAsync(cancellation: request.Cancellation);
         var cluster = ClusterData.Of(request.Cluster, description);
@@ -22,23 +22,23 @@ internal static class ClusterEndpoints
         await request.RespondAsync(clusters, V3Json.Relaxed.CollectionClusterData);
     }
 
-    private static async Task GetCluster(ClusterRequest request)
+    private static async Task GetClusterAsync(ClusterRequest request)
     {
         var description = await request.Admin.DescribeClusterAsync(cancellation: request.Cancellation);
         await request.RespondAsync(ClusterData.Of(request.Cluster, description), V3Json.Relaxed.ClusterData);
     }
 
-    private static async Task ListBrokers(ClusterRequest request)
+    private static async Task ListBrokersAsync(ClusterRequest request)
     {
         var cluster = await request.Admin.DescribeClusterAsync(cancellation: request.Cancellation);
         var brokers = cluster.Brokers.Select(broker => BrokerData.Of(request.Cluster, request.ClusterId, broker));
         await request.RespondAsync(
-            Collection<BrokerData>.Of(BrokerData.Name, request.Cluster.Part("brokers"), brokers), V3Json.Relaxed.CollectionBrokerData);
+            Collection<BrokerData>.Of(BrokerData.Name, request.Cluster.AppendPath("brokers"), brokers), V3Json.Relaxed.CollectionBrokerData);
     }
 
-    private static async Task GetBroker(ClusterRequest request)
+    private static async Task GetBrokerAsync(ClusterRequest request)
     {
-        var id = request.Number("broker_id");
+        var id = request.GetPathNumber("broker_id");
         var cluster = await request.Admin.DescribeClusterAsync(cancellation: request.Cancellation);
         var broker = cluster.Brokers.FirstOrDefault(broker => broker.Id == id)
             ?? throw V3Errors.NotFound($"No running broker has the id {id}. The cluster's /brokers lists them.");

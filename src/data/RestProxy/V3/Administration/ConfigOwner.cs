@@ -25,18 +25,18 @@ internal sealed record ConfigOwner(string ClusterId, ConfigResource Resource, st
 
     public static ConfigOwner Topic(ClusterRequest request, string name)
     {
-        var place = request.Cluster.One("topics", "topic", name);
-        return new ConfigOwner(request.ClusterId, ConfigResource.Topic(name), TopicKind, place.Part("configs")) { TopicName = name, Owner = place };
+        var place = request.Cluster.AppendItem("topics", "topic", name);
+        return new ConfigOwner(request.ClusterId, ConfigResource.Topic(name), TopicKind, place.AppendPath("configs")) { TopicName = name, Owner = place };
     }
 
     public static ConfigOwner Broker(ClusterRequest request, int id)
     {
-        var place = request.Cluster.One("brokers", "broker", id);
-        return new ConfigOwner(request.ClusterId, ConfigResource.Broker(id), BrokerKind, place.Part("configs")) { BrokerId = id, Owner = place };
+        var place = request.Cluster.AppendItem("brokers", "broker", id);
+        return new ConfigOwner(request.ClusterId, ConfigResource.Broker(id), BrokerKind, place.AppendPath("configs")) { BrokerId = id, Owner = place };
     }
 
     public static ConfigOwner AllBrokers(ClusterRequest request) =>
-        new(request.ClusterId, ConfigResource.AllBrokers, ClusterKind, request.Cluster.Part("broker-configs"))
+        new(request.ClusterId, ConfigResource.AllBrokers, ClusterKind, request.Cluster.AppendPath("broker-configs"))
         {
             Owner = request.Cluster,
             ConfigName = "broker-config"
@@ -44,7 +44,7 @@ internal sealed record ConfigOwner(string ClusterId, ConfigResource Resource, st
 
     public ConfigData ToData(ConfigEntry config) => new(
         Kind,
-        Owner.One(ConfigName + "s", ConfigName, config.Name).Metadata,
+        Owner.AppendItem(ConfigName + "s", ConfigName, config.Name).Metadata,
         ClusterId,
         TopicName,
         BrokerId,

@@ -7,30 +7,30 @@ namespace Milena.RestProxy.V3.Administration;
 /// <summary>Shows consumer groups and their members.</summary>
 internal static class GroupEndpoints
 {
-    private const string Groups = "/consumer-groups";
-    private const string Group = $"{Groups}/{{consumer_group_id}}";
-    private const string Consumer = $"{Group}/consumers/{{consumer_id}}";
+    private const string GroupsPath = "/consumer-groups";
+    private const string GroupPath = $"{GroupsPath}/{{consumer_group_id}}";
+    private const string ConsumerPath = $"{GroupPath}/consumers/{{consumer_id}}";
 
     public static void Map(ClusterRoutes routes)
     {
-        routes.Get(Groups, List, new RouteDoc("The consumer groups.") { Response = typeof(Collection<ConsumerGroupData>) });
-        routes.Get(Group, Get, new RouteDoc("A consumer group.") { Response = typeof(ConsumerGroupData) });
-        routes.Get($"{Group}/consumers", ListConsumers, new RouteDoc("The consumers of a group.") { Response = typeof(Collection<ConsumerData>) });
-        routes.Get(Consumer, GetConsumer, new RouteDoc("A consumer.") { Response = typeof(ConsumerData) });
+        routes.Get(GroupsPath, ListGroupsAsync, new RouteDoc("The consumer groups.") { Response = typeof(Collection<ConsumerGroupData>) });
+        routes.Get(GroupPath, GetGroupAsync, new RouteDoc("A consumer group.") { Response = typeof(ConsumerGroupData) });
+        routes.Get($"{GroupPath}/consumers", ListConsumersAsync, new RouteDoc("The consumers of a group.") { Response = typeof(Collection<ConsumerData>) });
+        routes.Get(ConsumerPath, GetConsumerAsync, new RouteDoc("A consumer.") { Response = typeof(ConsumerData) });
         routes.Get(
-            $"{Consumer}/assignments",
-            ListAssignments,
+            $"{ConsumerPath}/assignments",
+            ListAssignmentsAsync,
             new RouteDoc("The partitions that a consumer reads.") { Response = typeof(Collection<ConsumerAssignmentData>) });
         routes.Get(
-            $"{Consumer}/assignments/{{topic_name}}/partitions/{{partition_id}}",
-            GetAssignment,
+            $"{ConsumerPath}/assignments/{{topic_name}}/partitions/{{partition_id}}",
+            GetAssignmentAsync,
             new RouteDoc("A partition that a consumer reads.") { Response = typeof(ConsumerAssignmentData) });
-        LagEndpoints.Map(routes, Group);
+        LagEndpoints.Map(routes, GroupPath);
     }
 
-    public static async Task<GroupDescription> FindAsync(ClusterRequest request)
+    public static async Task<GroupDescription> DescribeGroupAsync(ClusterRequest request)
     {
-        var id = request.Text("consumer_group_id");
+        var id = request.GetPathValue("consumer_group_id");
         var group = await request.Admin.DescribeGroupAsync(id, cancellation: request.Cancellation);
         // Before Kafka 4.0, brokers describe groups that do not exist as dead ones.
         if (group.State == "Dead")
@@ -41,7 +41,7 @@ internal static class GroupEndpoints
         return group;
     }
 
-    private static async Task List(ClusterRequest request)
+    private static async Task ListGroupsAsync(ClusterRequest request)
     {
         // List only consumer groups. The coordinators also manage other kinds, such as those of Connect workers.
         var ids = (await request.Admin.ListGroupsAsync(cancellation: request.Cancellation))
@@ -56,38 +56,38 @@ internal static class GroupEndpoints
         var groups = descriptions.Values.Values.OrderBy(group => group.Id, StringComparer.Ordinal)
             .Select(group => ConsumerGroupData.Of(request.Cluster, request.ClusterId, group));
         await request.RespondAsync(
-            Collection<ConsumerGroupData>.Of(ConsumerGroupData.Name, request.Cluster.Part("consumer-groups"), groups),
+            Collection<ConsumerGroupData>.Of(ConsumerGroupData.Name, request.Cluster.AppendPath("consumer-groups"), groups),
             V3Json.Relaxed.CollectionConsumerGroupData);
     }
 
-    private static async Task Get(ClusterRequest request)
+    private static async Task GetGroupAsync(ClusterRequest request)
     {
-        var group = await FindAsync(request);
+        var group = await DescribeGroupAsync(request);
         var data = ConsumerGroupData.Of(request.Cluster, request.ClusterId, group);
         await request.RespondAsync(data, V3Json.Relaxed.ConsumerGroupData);
     }
 
-    private static async Task ListConsumers(ClusterRequest request)
+    private static async Task ListConsumersAsync(ClusterRequest request)
     {
-        var group = await FindAsync(request);
-        var place = ConsumerGroupData.PlaceOf(request.Cluster, group.Id);
+        var group = await DescribeGroupAsync(request);
+        var place = ConsumerGroupData.GetPlace(request.Cluster, group.Id);
         var consumers = group.Members.Select(member => ConsumerData.Of(place, request.ClusterId, group.Id, member));
-        var collection = Collection<ConsumerData>.Of(ConsumerData.Name, place.Part("consumers"), consumers);
+        var collection = Collection<ConsumerData>.Of(ConsumerData.Name, place.AppendPath("consumers"), consumers);
         await request.RespondAsync(collection, V3Json.Relaxed.CollectionConsumerData);
     }
 
-    private static async Task GetConsumer(ClusterRequest request)
+    private static async Task GetConsumerAsync(ClusterRequest request)
     {
         var (group, member) = await FindMemberAsync(request);
-        var place = ConsumerGroupData.PlaceOf(request.Cluster, group.Id);
+        var place = ConsumerGroupData.GetPlace(request.Cluster, group.Id);
         var consumer = ConsumerData.Of(place, request.ClusterId, group.Id, member);
         await request.RespondAsync(consumer, V3Json.Relaxed.ConsumerData);
     }
 
-    private static async Task ListAssignments(ClusterRequest request)
+    private static async Task ListAssignmentsAsync(ClusterRequest request)
     {
         var (group, member) = await FindMemberAsync(request);
-        var place = ConsumerGroupData.PlaceOf(request.Cluster, group.Id).One("consumers", "consumer", member.Id).Part("assignments");
+        var place = ConsumerGroupData.GetPlace(request.Cluster, group.Id).AppendItem("consumers", "consumer", member.Id).AppendPath("assignments");
         var assignments = member.Partitions.OrderBy(partition => partition.Topic, StringComparer.Ordinal).ThenBy(partition => partition.Partition);
         await request.RespondAsync(
             Collection<ConsumerAssignmentData>.Of(
@@ -97,10 +97,10 @@ internal static class GroupEndpoints
             V3Json.Relaxed.CollectionConsumerAssignmentData);
     }
 
-    private static async Task GetAssignment(ClusterRequest request)
+    private static async Task GetAssignmentAsync(ClusterRequest request)
     {
         var (group, member) = await FindMemberAsync(request);
-        var partition = new TopicPartition(request.Topic, request.Number("partition_id"));
+        var partition = new TopicPartition(request.Topic, request.GetPathNumber("partition_id"));
         if (!member.Partitions.Contains(partition))
         {
             throw V3Errors.NotFound($"Consumer {member.Id} does not read {partition}.");
@@ -112,8 +112,8 @@ internal static class GroupEndpoints
 
     private static async Task<(GroupDescription Group, MemberDescription Member)> FindMemberAsync(ClusterRequest request)
     {
-        var group = await FindAsync(request);
-        var id = request.Text("consumer_id");
+        var group = await DescribeGroupAsync(request);
+        var id = request.GetPathValue("consumer_id");
         var consumer = group.Members.FirstOrDefault(member => member.Id == id)
             ?? throw V3Errors.NotFound($"The group has no consumer '{id}'. Its /consumers lists them.");
         return (group, consumer);

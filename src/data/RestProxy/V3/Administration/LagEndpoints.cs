@@ -10,44 +10,44 @@ internal static class LagEndpoints
     public static void Map(ClusterRoutes routes, string groupPath)
     {
         routes.Get(
-            $"{groupPath}/lags", List, new RouteDoc("The lag of a group in each partition.") { Response = typeof(Collection<ConsumerLagData>) });
+            $"{groupPath}/lags", ListLagsAsync, new RouteDoc("The lag of a group in each partition.") { Response = typeof(Collection<ConsumerLagData>) });
         routes.Get(
             $"{groupPath}/lags/{{topic_name}}/partitions/{{partition_id}}",
-            Get,
+            GetPartitionLagAsync,
             new RouteDoc("The lag of a group in a partition.") { Response = typeof(ConsumerLagData) });
         routes.Get(
             $"{groupPath}/lag-summary",
-            Summarize,
+            GetLagSummaryAsync,
             new RouteDoc("The total lag of a group, and its partition with the highest lag.") { Response = typeof(ConsumerGroupLagSummaryData) });
     }
 
-    private static async Task List(ClusterRequest request)
+    private static async Task ListLagsAsync(ClusterRequest request)
     {
-        var (group, lags) = await FindAsync(request);
+        var (group, lags) = await ComputeLagsAsync(request);
         await request.RespondAsync(
-            Collection<ConsumerLagData>.Of(ConsumerLagData.Name, ConsumerGroupData.PlaceOf(request.Cluster, group).Part("lags"), lags),
+            Collection<ConsumerLagData>.Of(ConsumerLagData.Name, ConsumerGroupData.GetPlace(request.Cluster, group).AppendPath("lags"), lags),
             V3Json.Relaxed.CollectionConsumerLagData);
     }
 
-    private static async Task Get(ClusterRequest request)
+    private static async Task GetPartitionLagAsync(ClusterRequest request)
     {
-        var partition = new TopicPartition(request.Topic, request.Number("partition_id"));
-        var (group, lags) = await FindAsync(request);
+        var partition = new TopicPartition(request.Topic, request.GetPathNumber("partition_id"));
+        var (group, lags) = await ComputeLagsAsync(request);
         var lag = lags.FirstOrDefault(lag => lag.TopicName == partition.Topic && lag.PartitionId == partition.Partition)
             ?? throw V3Errors.NotFound($"Group {group} has committed no offset of {partition}.");
         await request.RespondAsync(lag, V3Json.Relaxed.ConsumerLagData);
     }
 
-    private static async Task Summarize(ClusterRequest request)
+    private static async Task GetLagSummaryAsync(ClusterRequest request)
     {
-        var (group, lags) = await FindAsync(request);
-        var place = ConsumerGroupData.PlaceOf(request.Cluster, group);
+        var (group, lags) = await ComputeLagsAsync(request);
+        var place = ConsumerGroupData.GetPlace(request.Cluster, group);
         var max = lags.MaxBy(lag => lag.Lag)!;
-        var consumerLink = max.ConsumerId.Length == 0 ? null : place.One("consumers", "consumer", max.ConsumerId).Link;
+        var consumerLink = max.ConsumerId.Length == 0 ? null : place.AppendItem("consumers", "consumer", max.ConsumerId).Link;
         await request.RespondAsync(
             new ConsumerGroupLagSummaryData(
                 "KafkaConsumerGroupLagSummary",
-                place.Part("lag-summary").Metadata,
+                place.AppendPath("lag-summary").Metadata,
                 request.ClusterId,
                 group,
                 max.ConsumerId,
@@ -58,14 +58,14 @@ internal static class LagEndpoints
                 max.Lag,
                 lags.Sum(lag => lag.Lag),
                 consumerLink,
-                request.Cluster.One("topics", "topic", max.TopicName).One("partitions", "partition", max.PartitionId).Link),
+                request.Cluster.AppendItem("topics", "topic", max.TopicName).AppendItem("partitions", "partition", max.PartitionId).Link),
             V3Json.Relaxed.ConsumerGroupLagSummaryData);
     }
 
     /// <returns>The group's id and the lags of at least one partition.</returns>
-    private static async Task<(string Group, IReadOnlyList<ConsumerLagData> Lags)> FindAsync(ClusterRequest request)
+    private static async Task<(string Group, IReadOnlyList<ConsumerLagData> Lags)> ComputeLagsAsync(ClusterRequest request)
     {
-        var group = await GroupEndpoints.FindAsync(request);
+        var group = await GroupEndpoints.DescribeGroupAsync(request);
         var committed = await request.Admin.ListGroupOffsetsAsync(group.Id, request.Cancellation);
         if (committed.Count == 0)
         {
@@ -80,7 +80,7 @@ internal static class LagEndpoints
             throw CreateNoOffsetsError();
         }
 
-        var place = ConsumerGroupData.PlaceOf(request.Cluster, group.Id);
+        var place = ConsumerGroupData.GetPlace(request.Cluster, group.Id);
         var owners = GetPartitionOwners(group);
         var sortedEnds = ends.Values
             .OrderBy(end => end.Key.Topic, StringComparer.Ordinal)
@@ -97,7 +97,7 @@ internal static class LagEndpoints
             var owner = owners.GetValueOrDefault(partition);
             lags.Add(new ConsumerLagData(
                 ConsumerLagData.Name,
-                ConsumerLagData.PlaceOf(place, partition).Metadata,
+                ConsumerLagData.GetPlace(place, partition).Metadata,
                 request.ClusterId,
                 group.Id,
                 partition.Topic,

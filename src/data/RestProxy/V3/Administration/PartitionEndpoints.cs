@@ -7,74 +7,74 @@ namespace Milena.RestProxy.V3.Administration;
 /// <summary>Shows partitions, their offsets and replicas, and ongoing reassignments.</summary>
 internal static class PartitionEndpoints
 {
-    private const string Partitions = "/topics/{topic_name}/partitions";
-    private const string Partition = $"{Partitions}/{{partition_id}}";
+    private const string PartitionsPath = "/topics/{topic_name}/partitions";
+    private const string PartitionPath = $"{PartitionsPath}/{{partition_id}}";
     private const string BothOffsets = "earliest_and_latest";
 
     private static readonly QueryParameter OffsetType = new("offset_type", $"The only value is {BothOffsets}.");
 
     public static void Map(ClusterRoutes routes)
     {
-        routes.Get(Partitions, List, new RouteDoc("The partitions of a topic.") { Response = typeof(Collection<PartitionData>) });
-        routes.Get(Partition, Get, new RouteDoc("A partition.") { Response = typeof(PartitionData) });
+        routes.Get(PartitionsPath, ListPartitionsAsync, new RouteDoc("The partitions of a topic.") { Response = typeof(Collection<PartitionData>) });
+        routes.Get(PartitionPath, GetPartitionAsync, new RouteDoc("A partition.") { Response = typeof(PartitionData) });
         routes.Get(
-            $"{Partition}/offset",
-            GetOffsets,
+            $"{PartitionPath}/offset",
+            GetOffsetsAsync,
             new RouteDoc("The offsets of the first and the next record of a partition.")
             {
                 Response = typeof(PartitionWithOffsetsData),
                 Query = [OffsetType]
             });
-        routes.Get($"{Partition}/replicas", ListReplicas,
+        routes.Get($"{PartitionPath}/replicas", ListReplicasAsync,
             new RouteDoc("The replicas of a partition.") { Response = typeof(Collection<ReplicaData>) });
-        routes.Get($"{Partition}/replicas/{{broker_id}}", GetReplica, new RouteDoc("A replica.") { Response = typeof(ReplicaData) });
+        routes.Get($"{PartitionPath}/replicas/{{broker_id}}", GetReplicaAsync, new RouteDoc("A replica.") { Response = typeof(ReplicaData) });
         routes.Get(
             "/brokers/{broker_id}/partition-replicas",
-            ListReplicasOfBroker,
+            ListBrokerReplicasAsync,
             new RouteDoc("The replicas that a broker has.") { Response = typeof(Collection<ReplicaData>) });
         routes.Get(
             "/topics/-/partitions/-/reassignment",
-            ListReassignments,
+            ListReassignmentsAsync,
             new RouteDoc("The moves of replicas that are under way.") { Response = typeof(Collection<ReassignmentData>) });
         routes.Get(
-            $"{Partitions}/-/reassignment",
-            ListReassignmentsOfTopic,
+            $"{PartitionsPath}/-/reassignment",
+            ListTopicReassignmentsAsync,
             new RouteDoc("The moves of a topic's replicas that are under way.") { Response = typeof(Collection<ReassignmentData>) });
         routes.Get(
-            $"{Partition}/reassignment",
-            GetReassignment,
+            $"{PartitionPath}/reassignment",
+            GetReassignmentAsync,
             new RouteDoc("The move of a partition's replicas that is under way.") { Response = typeof(ReassignmentData) });
     }
 
-    private static async Task List(ClusterRequest request)
+    private static async Task ListPartitionsAsync(ClusterRequest request)
     {
         var topic = await request.Admin.DescribeTopicAsync(request.Topic, cancellation: request.Cancellation);
-        var place = request.Cluster.One("topics", "topic", topic.Name);
+        var place = request.Cluster.AppendItem("topics", "topic", topic.Name);
         var partitions = topic.Partitions.Select(partition => PartitionData.Of(place, request.ClusterId, topic.Name, partition));
         await request.RespondAsync(
-            Collection<PartitionData>.Of(PartitionData.Name, place.Part("partitions"), partitions), V3Json.Relaxed.CollectionPartitionData);
+            Collection<PartitionData>.Of(PartitionData.Name, place.AppendPath("partitions"), partitions), V3Json.Relaxed.CollectionPartitionData);
     }
 
-    private static async Task Get(ClusterRequest request)
+    private static async Task GetPartitionAsync(ClusterRequest request)
     {
-        var place = request.Cluster.One("topics", "topic", request.Topic);
-        var partition = PartitionData.Of(place, request.ClusterId, request.Topic, await FindAsync(request));
+        var place = request.Cluster.AppendItem("topics", "topic", request.Topic);
+        var partition = PartitionData.Of(place, request.ClusterId, request.Topic, await DescribePartitionAsync(request));
         await request.RespondAsync(partition, V3Json.Relaxed.PartitionData);
     }
 
-    private static async Task GetOffsets(ClusterRequest request)
+    private static async Task GetOffsetsAsync(ClusterRequest request)
     {
-        if (request.Query(OffsetType.Name) is { } type and not BothOffsets)
+        if (request.GetQueryValue(OffsetType.Name) is { } type and not BothOffsets)
         {
             throw V3Errors.BadRequest($"{OffsetType.Name}={type} is unknown. The only value is {BothOffsets}.");
         }
 
-        var partition = new TopicPartition(request.Topic, (await FindAsync(request)).Partition);
+        var partition = new TopicPartition(request.Topic, (await DescribePartitionAsync(request)).Partition);
         var startOffsets = await request.Admin.ListOffsetsAsync(
             new Dictionary<TopicPartition, OffsetSpec> { [partition] = OffsetSpec.Earliest }, cancellation: request.Cancellation);
         var endOffsets = await request.Admin.ListOffsetsAsync(
             new Dictionary<TopicPartition, OffsetSpec> { [partition] = OffsetSpec.Latest }, cancellation: request.Cancellation);
-        var place = request.Cluster.One("topics", "topic", partition.Topic).One("partitions", "partition", partition.Partition).Part("offset");
+        var place = request.Cluster.AppendItem("topics", "topic", partition.Topic).AppendItem("partitions", "partition", partition.Partition).AppendPath("offset");
         await request.RespondAsync(
             new PartitionWithOffsetsData(
                 "KafkaPartitionWithOffsets",
@@ -87,20 +87,20 @@ internal static class PartitionEndpoints
             V3Json.Relaxed.PartitionWithOffsetsData);
     }
 
-    private static async Task ListReplicas(ClusterRequest request)
+    private static async Task ListReplicasAsync(ClusterRequest request)
     {
-        var partition = await FindAsync(request);
-        var place = request.Cluster.One("topics", "topic", request.Topic).One("partitions", "partition", partition.Partition).Part("replicas");
-        await RespondAsync(
+        var partition = await DescribePartitionAsync(request);
+        var place = request.Cluster.AppendItem("topics", "topic", request.Topic).AppendItem("partitions", "partition", partition.Partition).AppendPath("replicas");
+        await WriteReplicasAsync(
             request,
             place,
             partition.Replicas.Select(broker => ReplicaData.Of(request.Cluster, request.ClusterId, request.Topic, partition, broker)));
     }
 
-    private static async Task GetReplica(ClusterRequest request)
+    private static async Task GetReplicaAsync(ClusterRequest request)
     {
-        var partition = await FindAsync(request);
-        var broker = request.Number("broker_id");
+        var partition = await DescribePartitionAsync(request);
+        var broker = request.GetPathNumber("broker_id");
         if (!partition.Replicas.Contains(broker))
         {
             throw V3Errors.NotFound($"Broker {broker} has no replica of {request.Topic}-{partition.Partition}.");
@@ -110,9 +110,9 @@ internal static class PartitionEndpoints
         await request.RespondAsync(replica, V3Json.Relaxed.ReplicaData);
     }
 
-    private static async Task ListReplicasOfBroker(ClusterRequest request)
+    private static async Task ListBrokerReplicasAsync(ClusterRequest request)
     {
-        var broker = request.Number("broker_id");
+        var broker = request.GetPathNumber("broker_id");
         var cluster = await request.Admin.DescribeClusterAsync(includeFenced: true, cancellation: request.Cancellation);
         if (cluster.Brokers.All(description => description.Id != broker))
         {
@@ -120,28 +120,28 @@ internal static class PartitionEndpoints
         }
 
         var topics = await TopicEndpoints.DescribeAllAsync(request, includeInternal: true);
-        var place = request.Cluster.One("brokers", "broker", broker).Part("partition-replicas");
+        var place = request.Cluster.AppendItem("brokers", "broker", broker).AppendPath("partition-replicas");
         var replicas = topics.SelectMany(topic => topic.Partitions
             .Where(partition => partition.Replicas.Contains(broker))
             .Select(partition => ReplicaData.Of(request.Cluster, request.ClusterId, topic.Name, partition, broker)));
-        await RespondAsync(request, place, replicas);
+        await WriteReplicasAsync(request, place, replicas);
     }
 
-    private static Task ListReassignments(ClusterRequest request) =>
-        WriteReassignmentsAsync(request, request.Cluster.Part("topics/-/partitions/-/reassignment"), null);
+    private static Task ListReassignmentsAsync(ClusterRequest request) =>
+        WriteReassignmentsAsync(request, request.Cluster.AppendPath("topics/-/partitions/-/reassignment"), null);
 
-    private static async Task ListReassignmentsOfTopic(ClusterRequest request)
+    private static async Task ListTopicReassignmentsAsync(ClusterRequest request)
     {
         var topic = await request.Admin.DescribeTopicAsync(request.Topic, cancellation: request.Cancellation);
         await WriteReassignmentsAsync(
             request,
-            request.Cluster.One("topics", "topic", topic.Name).Part("partitions/-/reassignment"),
+            request.Cluster.AppendItem("topics", "topic", topic.Name).AppendPath("partitions/-/reassignment"),
             [.. topic.Partitions.Select(partition => new TopicPartition(topic.Name, partition.Partition))]);
     }
 
-    private static async Task GetReassignment(ClusterRequest request)
+    private static async Task GetReassignmentAsync(ClusterRequest request)
     {
-        var partition = new TopicPartition(request.Topic, (await FindAsync(request)).Partition);
+        var partition = new TopicPartition(request.Topic, (await DescribePartitionAsync(request)).Partition);
         var reassignments = await request.Admin.ListReassignmentsAsync([partition], request.Cancellation);
         if (!reassignments.TryGetValue(partition, out var reassignment))
         {
@@ -152,14 +152,14 @@ internal static class PartitionEndpoints
         await request.RespondAsync(data, V3Json.Relaxed.ReassignmentData);
     }
 
-    private static async Task<PartitionDescription> FindAsync(ClusterRequest request)
+    private static async Task<PartitionDescription> DescribePartitionAsync(ClusterRequest request)
     {
-        var id = request.Number("partition_id");
+        var id = request.GetPathNumber("partition_id");
         var topic = await request.Admin.DescribeTopicAsync(request.Topic, cancellation: request.Cancellation);
         return topic.Partitions.FirstOrDefault(partition => partition.Partition == id) ?? throw V3Errors.PartitionNotFound(id);
     }
 
-    private static Task RespondAsync(ClusterRequest request, Place place, IEnumerable<ReplicaData> replicas) =>
+    private static Task WriteReplicasAsync(ClusterRequest request, Place place, IEnumerable<ReplicaData> replicas) =>
         request.RespondAsync(Collection<ReplicaData>.Of(ReplicaData.Name, place, replicas), V3Json.Relaxed.CollectionReplicaData);
 
     private static async Task WriteReassignmentsAsync(ClusterRequest request, Place place, IReadOnlyCollection<TopicPartition>? partitions)

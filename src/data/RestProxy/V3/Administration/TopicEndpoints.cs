@@ -13,15 +13,15 @@ internal static class TopicEndpoints
 
     public static void Map(ClusterRoutes routes)
     {
-        routes.Get("/topics", List, new RouteDoc("All topics.") { Response = typeof(Collection<TopicData>), Query = [IncludeAuthorizedOperations] });
+        routes.Get("/topics", ListTopicsAsync, new RouteDoc("All topics.") { Response = typeof(Collection<TopicData>), Query = [IncludeAuthorizedOperations] });
         routes.Post(
-            "/topics", Create, new RouteDoc("Creates a topic.") { Body = typeof(CreateTopicRequest), Response = typeof(TopicData), Status = 201 });
-        routes.Get("/topics/{topic_name}", Get, new RouteDoc("A topic.") { Response = typeof(TopicData), Query = [IncludeAuthorizedOperations] });
+            "/topics", CreateTopicAsync, new RouteDoc("Creates a topic.") { Body = typeof(CreateTopicRequest), Response = typeof(TopicData), Status = 201 });
+        routes.Get("/topics/{topic_name}", GetTopicAsync, new RouteDoc("A topic.") { Response = typeof(TopicData), Query = [IncludeAuthorizedOperations] });
         routes.Patch(
             "/topics/{topic_name}",
-            Update,
+            AddPartitionsAsync,
             new RouteDoc("Adds partitions to a topic.") { Body = typeof(UpdateTopicRequest), Response = typeof(TopicData) });
-        routes.Delete("/topics/{topic_name}", Delete, new RouteDoc("Deletes a topic with its records.") { Status = 204 });
+        routes.Delete("/topics/{topic_name}", DeleteTopicAsync, new RouteDoc("Deletes a topic with its records.") { Status = 204 });
     }
 
     /// <summary>Describes all topics, except those that are deleted in the meantime.</summary>
@@ -39,41 +39,41 @@ internal static class TopicEndpoints
         return [.. described.Values.Values.OrderBy(topic => topic.Name, StringComparer.Ordinal)];
     }
 
-    private static async Task List(ClusterRequest request)
+    private static async Task ListTopicsAsync(ClusterRequest request)
     {
         // Omit internal topics, as Confluent's proxy does.
-        var topics = await DescribeAllAsync(request, includeInternal: false, request.Flag(IncludeAuthorizedOperations.Name));
+        var topics = await DescribeAllAsync(request, includeInternal: false, request.GetQueryFlag(IncludeAuthorizedOperations.Name));
         await request.RespondAsync(
             Collection<TopicData>.Of(
-                TopicData.Name, request.Cluster.Part("topics"), topics.Select(topic => TopicData.Of(request.Cluster, request.ClusterId, topic))),
+                TopicData.Name, request.Cluster.AppendPath("topics"), topics.Select(topic => TopicData.Of(request.Cluster, request.ClusterId, topic))),
             V3Json.Relaxed.CollectionTopicData);
     }
 
-    private static Task Get(ClusterRequest request) => RespondAsync(request, request.Flag(IncludeAuthorizedOperations.Name));
+    private static Task GetTopicAsync(ClusterRequest request) => RespondWithTopicAsync(request, request.GetQueryFlag(IncludeAuthorizedOperations.Name));
 
-    private static async Task Create(ClusterRequest request)
+    private static async Task CreateTopicAsync(ClusterRequest request)
     {
-        var body = await request.ReadAsync(V3Json.Relaxed.CreateTopicRequest);
+        var body = await request.ReadBodyAsync(V3Json.Relaxed.CreateTopicRequest);
         if (!TopicNames.TryValidate(body.TopicName, out var reason))
         {
-            throw V3Errors.Payload(reason);
+            throw V3Errors.InvalidPayload(reason);
         }
 
         if (body.Configs?.Any(config => config is not { Name.Length: > 0, Value: not null }) == true)
         {
-            throw V3Errors.Payload("Each of the configs needs a name and a value.");
+            throw V3Errors.InvalidPayload("Each of the configs needs a name and a value.");
         }
 
         var name = body.TopicName!;
         var topic = new NewTopic(name, body.PartitionsCount, body.ReplicationFactor)
         {
-            Replicas = body.ReplicasAssignments is { Count: > 0 } assignments ? InOrder(assignments) : null,
+            Replicas = body.ReplicasAssignments is { Count: > 0 } assignments ? OrderAssignmentsByPartition(assignments) : null,
             // If a setting is given twice, the last value is used.
             Configs = body.Configs?.GroupBy(config => config.Name!).ToDictionary(configs => configs.Key, configs => configs.Last().Value!),
         };
         var validateOnly = body.ValidateOnly ?? false;
         var created = (await request.Admin.CreateTopicsAsync([topic], validateOnly, request.Cancellation))[name];
-        request.Http.Response.Headers.Location = request.Cluster.One("topics", "topic", name).Url;
+        request.Http.Response.Headers.Location = request.Cluster.AppendItem("topics", "topic", name).Url;
         var data = TopicData.Of(
             request.Cluster,
             request.ClusterId,
@@ -85,36 +85,36 @@ internal static class TopicEndpoints
         await request.RespondAsync(data, V3Json.Relaxed.TopicData, status);
     }
 
-    private static async Task Update(ClusterRequest request)
+    private static async Task AddPartitionsAsync(ClusterRequest request)
     {
-        var body = await request.ReadAsync(V3Json.Relaxed.UpdateTopicRequest);
+        var body = await request.ReadBodyAsync(V3Json.Relaxed.UpdateTopicRequest);
         var topic = request.Topic;
         var partitionCount = body.PartitionsCount
-            ?? throw V3Errors.Payload("Give the new number of partitions in the field partitions_count.");
+            ?? throw V3Errors.InvalidPayload("Give the new number of partitions in the field partitions_count.");
         await request.Admin.CreatePartitionsAsync(topic, partitionCount, request.Cancellation);
-        await RespondAsync(request);
+        await RespondWithTopicAsync(request);
     }
 
-    private static async Task Delete(ClusterRequest request)
+    private static async Task DeleteTopicAsync(ClusterRequest request)
     {
         await request.Admin.DeleteTopicAsync(request.Topic, request.Cancellation);
-        await request.RespondDone();
+        await request.RespondNoContentAsync();
     }
 
-    private static async Task RespondAsync(ClusterRequest request, bool includeAuthorizedOperations = false)
+    private static async Task RespondWithTopicAsync(ClusterRequest request, bool includeAuthorizedOperations = false)
     {
         var topic = await request.Admin.DescribeTopicAsync(request.Topic, includeAuthorizedOperations, request.Cancellation);
         await request.RespondAsync(TopicData.Of(request.Cluster, request.ClusterId, topic), V3Json.Relaxed.TopicData);
     }
 
-    private static IReadOnlyList<int>[] InOrder(IReadOnlyDictionary<int, IReadOnlyList<int>> assignments)
+    private static IReadOnlyList<int>[] OrderAssignmentsByPartition(IReadOnlyDictionary<int, IReadOnlyList<int>> assignments)
     {
         var ordered = new IReadOnlyList<int>[assignments.Count];
         for (var partition = 0; partition < ordered.Length; partition++)
         {
             if (!assignments.TryGetValue(partition, out var replicas) || replicas is null)
             {
-                throw V3Errors.Payload(
+                throw V3Errors.InvalidPayload(
                     $"The replicas_assignments are for {assignments.Count} partitions, and lack partition {partition}.");
             }
 

@@ -40,28 +40,28 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
             Response = typeof(IReadOnlyList<ConsumedRecordData>),
             Query = ReadRequest.Parameters,
         };
-        routes.Map(HttpMethods.Get, "/topics/{topic_name}/records", ReadAsync, doc)
+        routes.Map(HttpMethods.Get, "/topics/{topic_name}/records", ReadRecordsAsync, doc)
             .WithMetadata(new ServedTypes(Json, Events));
     }
 
-    private async Task ReadAsync(ClusterRequest request)
+    private async Task ReadRecordsAsync(ClusterRequest request)
     {
-        var read = ReadRequest.Of(request);
+        var read = ReadRequest.Parse(request);
         var recordWriter = new RecordText(
-            await upstream.CodecsAsync(request.Http), await upstream.SchemasAsync(request.Http), read.KeyFormat, read.ValueFormat);
+            await upstream.GetCodecsAsync(request.Http), await upstream.GetSchemasAsync(request.Http), read.KeyFormat, read.ValueFormat);
         var isStream = request.Http.Request.Headers.Accept.Any(accept => accept?.Contains(Events, StringComparison.OrdinalIgnoreCase) == true);
         await using var source = await RecordSource.OpenAsync(request, read, isStream, upstream.Options.Time);
         if (isStream)
         {
-            await StreamAsync(request, read, source, recordWriter);
+            await StreamEventsAsync(request, read, source, recordWriter);
         }
         else
         {
-            await RespondAsync(request, read, source, recordWriter);
+            await RespondWithArrayAsync(request, read, source, recordWriter);
         }
     }
 
-    private static async Task StreamAsync(ClusterRequest request, ReadRequest read, RecordSource source, RecordText recordWriter)
+    private static async Task StreamEventsAsync(ClusterRequest request, ReadRequest read, RecordSource source, RecordText recordWriter)
     {
         var context = request.Http;
         var cancellation = request.Cancellation;
@@ -101,7 +101,7 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
             }
             catch (ClientException e)
             {
-                await events.WriteAsync("failure", ErrorOf(e), cancellation);
+                await events.WriteAsync("failure", SerializeError(e), cancellation);
                 if (e is not UnreadableRecordException)
                 {
                     return;
@@ -116,13 +116,13 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
 
     /// <summary>Charges the response's buffer to the memory budget.</summary>
     /// <returns>True if the response must end, because it has reached its size limit or memory is short.</returns>
-    public static bool IsFull(ArrayBufferWriter<byte> array, MemoryReservation reservation)
+    public static bool ChargeBufferAndCheckFull(ArrayBufferWriter<byte> array, MemoryReservation reservation)
     {
         reservation.Overdraw(array.Capacity - reservation.Bytes);
         return array.WrittenCount >= MaxArrayBytes || reservation.IsBufferFull;
     }
 
-    private async Task RespondAsync(ClusterRequest request, ReadRequest read, RecordSource source, RecordText recordWriter)
+    private async Task RespondWithArrayAsync(ClusterRequest request, ReadRequest read, RecordSource source, RecordText recordWriter)
     {
         var time = upstream.Options.Time;
         var requestStart = time.GetTimestamp();
@@ -159,9 +159,9 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
                 }
 
                 await recordWriter.WriteAsync(record, array, request.Cancellation);
-                source.Passed(record);
+                source.MarkDelivered(record);
                 count++;
-                isFull = IsFull(array, reservation);
+                isFull = ChargeBufferAndCheckFull(array, reservation);
             }
 
             // The time spent joining the group does not count towards the timeout.
@@ -174,7 +174,7 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
         array.Write("]"u8);
         if (read.Group is null)
         {
-            request.Http.Response.Headers.Link = $"<{NextUrl(request, source)}>; rel=\"next\"";
+            request.Http.Response.Headers.Link = $"<{BuildNextPageUrl(request, source)}>; rel=\"next\"";
         }
 
         await request.Http.WriteAsync(array.WrittenMemory);
@@ -182,18 +182,18 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
     }
 
     /// <summary>The same request, beginning where this one ended.</summary>
-    private static string NextUrl(ClusterRequest request, RecordSource source)
+    private static string BuildNextPageUrl(ClusterRequest request, RecordSource source)
     {
         var otherParameters = request.Http.Request.Query.Where(parameter => parameter.Key != "from")
             .Select(parameter => $"&{parameter.Key}={Uri.EscapeDataString($"{parameter.Value}")}");
-        return $"{request.Cluster.One("topics", "topic", request.Topic).Url}/records"
+        return $"{request.Cluster.AppendItem("topics", "topic", request.Topic).Url}/records"
             + $"?from={Offsets.Format(source.NextOffsets)}{string.Concat(otherParameters)}";
     }
 
-    private static byte[] ErrorOf(ClientException e)
+    private static byte[] SerializeError(ClientException e)
     {
         var json = new ArrayBufferWriter<byte>();
-        ResponseText.WriteError(null, V3Errors.Of(e), json);
+        ResponseText.WriteError(null, V3Errors.FromClusterError(e), json);
         return json.WrittenSpan.ToArray();
     }
 }

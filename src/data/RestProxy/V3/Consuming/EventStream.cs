@@ -14,7 +14,7 @@ internal sealed class EventStream(PipeWriter output, RecordSource source, Record
     {
         foreach (var record in records)
         {
-            source.Passed(record);
+            source.MarkDelivered(record);
             WriteId();
             output.Write("data: "u8);
             await text.WriteAsync(record, output, cancellation);

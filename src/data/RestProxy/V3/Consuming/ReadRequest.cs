@@ -47,18 +47,18 @@ internal sealed record ReadRequest(
     ];
 
     /// <exception cref="RejectedException">A parameter is unknown, or its value makes no sense.</exception>
-    public static ReadRequest Of(ClusterRequest request)
+    public static ReadRequest Parse(ClusterRequest request)
     {
-        RejectUnknown(request, Parameters);
+        RejectUnknownParameters(request, Parameters);
         var read = new ReadRequest(
             GetNonEmptyParameter(request, GroupName),
             ParsePartitions(request),
-            StartPoint.Parse(From, request.Query(From)),
+            StartPoint.Parse(From, request.GetQueryValue(From)),
             ParseLastEventId(request),
             ParseOptionalNumber(request, LimitName, long.MaxValue),
             ParseTimeout(request),
-            FormatOf(KeyFormatName, request.Query(KeyFormatName)),
-            FormatOf(ValueFormatName, request.Query(ValueFormatName)));
+            ParseFormat(KeyFormatName, request.GetQueryValue(KeyFormatName)),
+            ParseFormat(ValueFormatName, request.GetQueryValue(ValueFormatName)));
         if (read.Group is null)
         {
             return read;
@@ -79,7 +79,7 @@ internal sealed record ReadRequest(
     }
 
     /// <summary>A misspelt parameter would silently start reading at the wrong place.</summary>
-    public static void RejectUnknown(ClusterRequest request, IReadOnlyList<QueryParameter> parameters)
+    public static void RejectUnknownParameters(ClusterRequest request, IReadOnlyList<QueryParameter> parameters)
     {
         foreach (var name in request.Http.Request.Query.Keys)
         {
@@ -91,7 +91,7 @@ internal sealed record ReadRequest(
         }
     }
 
-    public static long Number(string name, string text, long max)
+    public static long ParseNumber(string name, string text, long max)
     {
         if (!long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number > max)
         {
@@ -101,7 +101,7 @@ internal sealed record ReadRequest(
         return number;
     }
 
-    public static EmbeddedFormat? FormatOf(string name, string? text)
+    public static EmbeddedFormat? ParseFormat(string name, string? text)
     {
         if (string.IsNullOrEmpty(text) || text.Equals("auto", StringComparison.OrdinalIgnoreCase))
         {
@@ -119,7 +119,7 @@ internal sealed record ReadRequest(
             return null;
         }
 
-        return [.. partitions.Split(',').Select(text => (int)Number(Partition, text, int.MaxValue)).Distinct()];
+        return [.. partitions.Split(',').Select(text => (int)ParseNumber(Partition, text, int.MaxValue)).Distinct()];
     }
 
     private static SortedDictionary<int, long>? ParseLastEventId(ClusterRequest request)
@@ -139,8 +139,8 @@ internal sealed record ReadRequest(
     }
 
     private static long? ParseOptionalNumber(ClusterRequest request, string name, long max) =>
-        GetNonEmptyParameter(request, name) is { } text ? Number(name, text, max) : null;
+        GetNonEmptyParameter(request, name) is { } text ? ParseNumber(name, text, max) : null;
 
     private static string? GetNonEmptyParameter(ClusterRequest request, string name) =>
-        request.Query(name) is { Length: > 0 } text ? text : null;
+        request.GetQueryValue(name) is { Length: > 0 } text ? text : null;
 }

@@ -12,7 +12,7 @@ namespace Milena.RestProxy.V3.Consuming;
 internal sealed class RecordSource : IAsyncDisposable
 {
     private static readonly TimeSpan CommitInterval = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan PartitionDiscoveryInterval = TimeSpan.FromSeconds(30);
 
     /// <summary>Limits what a slow client keeps in memory to this buffer and one fetch response.</summary>
     private static readonly ConsumerOptions Options =
@@ -23,15 +23,15 @@ internal sealed class RecordSource : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly Consumer<byte[], byte[]> _consumer;
     private readonly bool _isStream;
-    private readonly SortedDictionary<int, long> _offsets;
+    private readonly SortedDictionary<int, long> _nextOffsets;
 
     /// <summary>How far the client has read partitions that the group may give to it.</summary>
-    private readonly Dictionary<int, long> _seen;
+    private readonly Dictionary<int, long> _resumeOffsets;
 
     /// <summary>The offsets as of the previous periodic commit, which the next one commits.</summary>
-    private Dictionary<int, long> _sent = [];
+    private Dictionary<int, long> _offsetsToCommit = [];
     private long _committedAt;
-    private long _checkedAt;
+    private long _partitionsCheckedAt;
     private bool _isClosing;
 
     private RecordSource(ClusterRequest request, ReadRequest read, bool isStream, SortedDictionary<int, long> offsets, TimeProvider time)
@@ -39,21 +39,21 @@ internal sealed class RecordSource : IAsyncDisposable
         _request = request;
         _read = read;
         _isStream = isStream;
-        _offsets = offsets;
+        _nextOffsets = offsets;
         _time = time;
         // Turns readers away while the budget is exhausted, because each consumer may overdraw it by one batch.
         RequestMemory.Of(request.Http).Reserve(Options.MaxPartitionBytes);
-        _seen = new Dictionary<int, long>(read.Seen ?? new Dictionary<int, long>());
+        _resumeOffsets = new Dictionary<int, long>(read.Seen ?? new Dictionary<int, long>());
         // Without a group, an offset out of range belongs to a deleted record, so continue at the earliest one.
         var startsAtEnd = read.Group is not null && read.Start == StartPoint.End;
         var reset = startsAtEnd ? OffsetReset.Latest : OffsetReset.Earliest;
         _consumer = request.Client.CreateConsumer<byte[], byte[]>(read.Group, Options with { OffsetReset = reset });
-        _checkedAt = time.GetTimestamp();
-        _committedAt = _checkedAt;
+        _partitionsCheckedAt = time.GetTimestamp();
+        _committedAt = _partitionsCheckedAt;
     }
 
     /// <summary>The next offset to read in each partition.</summary>
-    public IReadOnlyDictionary<int, long> NextOffsets => _offsets;
+    public IReadOnlyDictionary<int, long> NextOffsets => _nextOffsets;
 
     /// <summary>False until the group has assigned partitions to this member.</summary>
     public bool HasPartitions => _consumer.Assignment.Count > 0;
@@ -68,7 +68,7 @@ internal sealed class RecordSource : IAsyncDisposable
         {
             var member = new RecordSource(request, read, isStream, [], time);
             member._consumer.Subscribe(
-                [request.Topic], new RebalanceCallbacks { Assigned = member.BeginAsync, Revoked = member.GiveAwayAsync, Lost = member.ForgetAsync });
+                [request.Topic], new RebalanceCallbacks { Assigned = member.OnPartitionsAssignedAsync, Revoked = member.OnPartitionsRevokedAsync, Lost = member.ForgetPartitionsAsync });
             return member;
         }
 
@@ -81,7 +81,7 @@ internal sealed class RecordSource : IAsyncDisposable
             throw V3Errors.PartitionNotFound(unknownPartitions[0]);
         }
 
-        var offsets = await FindOffsetsAsync(request, read, partitions);
+        var offsets = await ResolveStartOffsetsAsync(request, read, partitions);
         var source = new RecordSource(request, read, isStream, offsets, time);
         source._consumer.Assign(offsets.ToDictionary(offset => new TopicPartition(request.Topic, offset.Key), offset => offset.Value));
         return source;
@@ -108,21 +108,21 @@ internal sealed class RecordSource : IAsyncDisposable
         {
             // Skip the record, so that the next call continues after it.
             _consumer.Seek(e.Partition, e.NextOffset);
-            _offsets[e.Partition.Partition] = e.NextOffset;
+            _nextOffsets[e.Partition.Partition] = e.NextOffset;
             throw;
         }
     }
 
     /// <summary>Notes that a record goes to the client.</summary>
     /// <exception cref="ClientException">The user may no longer read the topic.</exception>
-    public void Passed(ConsumedRecord<byte[], byte[]> record)
+    public void MarkDelivered(ConsumedRecord<byte[], byte[]> record)
     {
         ReadAccess.Check(_request.Http, record.Topic);
-        _offsets[record.Partition] = record.Offset + 1;
+        _nextOffsets[record.Partition] = record.Offset + 1;
     }
 
     /// <summary>Commits all records that were sent. Call it when the client has received everything that it asked for.</summary>
-    public Task CompleteAsync(CancellationToken cancellation) => CommitAsync(_offsets, cancellation);
+    public Task CompleteAsync(CancellationToken cancellation) => CommitOffsetsAsync(_nextOffsets, cancellation);
 
     public ValueTask DisposeAsync()
     {
@@ -130,7 +130,7 @@ internal sealed class RecordSource : IAsyncDisposable
         return _consumer.DisposeAsync();
     }
 
-    private static async Task<SortedDictionary<int, long>> FindOffsetsAsync(
+    private static async Task<SortedDictionary<int, long>> ResolveStartOffsetsAsync(
         ClusterRequest request, ReadRequest read, IReadOnlyCollection<int> partitions)
     {
         if ((read.Seen ?? read.Start.Offsets) is { } explicitOffsets)
@@ -157,21 +157,21 @@ internal sealed class RecordSource : IAsyncDisposable
     {
         if (_read.Group is not null && _isStream && _time.GetElapsedTime(_committedAt) >= CommitInterval)
         {
-            await CommitAsync(_sent, cancellation);
-            _sent = new Dictionary<int, long>(_offsets);
+            await CommitOffsetsAsync(_offsetsToCommit, cancellation);
+            _offsetsToCommit = new Dictionary<int, long>(_nextOffsets);
             _committedAt = _time.GetTimestamp();
         }
     }
 
     private async ValueTask AssignNewPartitionsIfDueAsync(CancellationToken cancellation)
     {
-        if (_read is { Group: null, Partitions: null } && _time.GetElapsedTime(_checkedAt) >= CheckInterval)
+        if (_read is { Group: null, Partitions: null } && _time.GetElapsedTime(_partitionsCheckedAt) >= PartitionDiscoveryInterval)
         {
             var topic = await _request.Admin.DescribeTopicAsync(_request.Topic, cancellation: cancellation);
-            _checkedAt = _time.GetTimestamp();
+            _partitionsCheckedAt = _time.GetTimestamp();
             foreach (var partition in topic.Partitions)
             {
-                if (_offsets.TryAdd(partition.Partition, 0))
+                if (_nextOffsets.TryAdd(partition.Partition, 0))
                 {
                     _consumer.AssignMore(new TopicPartition(_request.Topic, partition.Partition));
                 }
@@ -179,14 +179,14 @@ internal sealed class RecordSource : IAsyncDisposable
         }
     }
 
-    private async Task CommitAsync(IReadOnlyDictionary<int, long> offsets, CancellationToken cancellation)
+    private async Task CommitOffsetsAsync(IReadOnlyDictionary<int, long> offsets, CancellationToken cancellation)
     {
         if (_read.Group is null)
         {
             return;
         }
 
-        var assignedOffsets = offsets.Where(offset => _offsets.ContainsKey(offset.Key))
+        var assignedOffsets = offsets.Where(offset => _nextOffsets.ContainsKey(offset.Key))
             .ToDictionary(offset => new TopicPartition(_request.Topic, offset.Key), offset => new CommittedOffset(offset.Value));
         if (assignedOffsets.Count == 0)
         {
@@ -206,52 +206,52 @@ internal sealed class RecordSource : IAsyncDisposable
     /// <summary>
     /// Handles assigned partitions. If the client has read beyond the committed offset, reading continues at the client's position.
     /// </summary>
-    private async Task BeginAsync(IReadOnlyCollection<TopicPartition> partitions)
+    private async Task OnPartitionsAssignedAsync(IReadOnlyCollection<TopicPartition> partitions)
     {
-        if (_seen.Count == 0)
+        if (_resumeOffsets.Count == 0)
         {
             return;
         }
 
         var committed = await _consumer.CommittedAsync(partitions, _request.Cancellation);
-        foreach (var partition in partitions.Where(partition => _seen.ContainsKey(partition.Partition)))
+        foreach (var partition in partitions.Where(partition => _resumeOffsets.ContainsKey(partition.Partition)))
         {
-            var resumeOffset = _seen[partition.Partition];
+            var resumeOffset = _resumeOffsets[partition.Partition];
             if (!committed.TryGetValue(partition, out var offset) || offset.Offset < resumeOffset)
             {
                 _consumer.Seek(partition, resumeOffset);
                 if (!_isStream)
                 {
-                    _offsets[partition.Partition] = resumeOffset;
+                    _nextOffsets[partition.Partition] = resumeOffset;
                 }
             }
         }
     }
 
-    private async Task GiveAwayAsync(IReadOnlyCollection<TopicPartition> partitions)
+    private async Task OnPartitionsRevokedAsync(IReadOnlyCollection<TopicPartition> partitions)
     {
         if (!_isClosing && _isStream)
         {
-            var revokedOffsets = _offsets
+            var revokedOffsets = _nextOffsets
                 .Where(offset => partitions.Any(partition => partition.Partition == offset.Key))
                 .ToDictionary();
-            await CommitAsync(revokedOffsets, _request.Cancellation);
+            await CommitOffsetsAsync(revokedOffsets, _request.Cancellation);
         }
 
-        await ForgetAsync(partitions);
+        await ForgetPartitionsAsync(partitions);
     }
 
-    private Task ForgetAsync(IReadOnlyCollection<TopicPartition> partitions)
+    private Task ForgetPartitionsAsync(IReadOnlyCollection<TopicPartition> partitions)
     {
         foreach (var partition in partitions)
         {
             // Forget the offset: another member may read further, and a later commit from this one must not move the group back.
-            _sent.Remove(partition.Partition);
-            var hadOffset = _offsets.Remove(partition.Partition, out var next);
+            _offsetsToCommit.Remove(partition.Partition);
+            var hadOffset = _nextOffsets.Remove(partition.Partition, out var next);
             if (hadOffset && !_isStream)
             {
                 // The array already has these records. Do not add them again if the partition is assigned again.
-                _seen[partition.Partition] = next;
+                _resumeOffsets[partition.Partition] = next;
             }
         }
 

@@ -14,13 +14,13 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, E
     private const int MaxUnknownSchemas = 1000;
 
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
-    private static readonly SearchValues<byte> Controls = SearchValues.Create(
+    private static readonly SearchValues<byte> ControlCharacters = SearchValues.Create(
         [.. Enumerable.Range(0, ' ').Except(['\t', '\r', '\n']).Select(code => (byte)code)]);
 
     private readonly ArrayBufferWriter<byte> _data = new();
 
     /// <summary>Ids that the registry does not know. They are remembered so that it is not asked again for each record.</summary>
-    private readonly HashSet<int> _unknown = [];
+    private readonly HashSet<int> _unknownSchemaIds = [];
 
     /// <summary>Writes a record as one JSON object without line breaks.</summary>
     public async ValueTask WriteAsync(ConsumedRecord<byte[], byte[]> record, IBufferWriter<byte> to, CancellationToken cancellation)
@@ -77,12 +77,12 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, E
         }
 
         string? problem = null;
-        foreach (var format in FormatsOf(requestedFormat, schema, data))
+        foreach (var format in GetCandidateFormats(requestedFormat, schema, data))
         {
             problem = await TryWriteDataAsync(format, part, data, headers, cancellation);
             if (problem is null)
             {
-                WritePart(json, schema?.Schema.Format.Embedded ?? format, schema?.Id, _data.WrittenSpan, null);
+                WriteDataObject(json, schema?.Schema.Format.Embedded ?? format, schema?.Id, _data.WrittenSpan, null);
                 return;
             }
         }
@@ -94,11 +94,11 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, E
             problem = null;
         }
 
-        WritePart(json, EmbeddedFormat.Binary, null, _data.WrittenSpan, problem);
+        WriteDataObject(json, EmbeddedFormat.Binary, null, _data.WrittenSpan, problem);
     }
 
     /// <summary>The formats to try, in order.</summary>
-    private static EmbeddedFormat[] FormatsOf(EmbeddedFormat? requestedFormat, RegisteredSchema? schema, byte[] data)
+    private static EmbeddedFormat[] GetCandidateFormats(EmbeddedFormat? requestedFormat, RegisteredSchema? schema, byte[] data)
     {
         if (requestedFormat is { } format)
         {
@@ -111,7 +111,7 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, E
         }
 
         // Exclude control characters, because small binary numbers are valid UTF-8 too.
-        var isText = Utf8.IsValid(data) && !data.AsSpan().ContainsAny(Controls);
+        var isText = Utf8.IsValid(data) && !data.AsSpan().ContainsAny(ControlCharacters);
         return isText ? [EmbeddedFormat.Json, EmbeddedFormat.String] : [];
     }
 
@@ -132,7 +132,7 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, E
         }
     }
 
-    private static void WritePart(Utf8JsonWriter json, EmbeddedFormat format, int? schemaId, ReadOnlySpan<byte> data, string? problem)
+    private static void WriteDataObject(Utf8JsonWriter json, EmbeddedFormat format, int? schemaId, ReadOnlySpan<byte> data, string? problem)
     {
         json.WriteStartObject();
         json.WriteString("type"u8, format.Name);
@@ -176,7 +176,7 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, E
             return null;
         }
 
-        if (frame!.Id is { } schemaId && _unknown.Contains(schemaId))
+        if (frame!.Id is { } schemaId && _unknownSchemaIds.Contains(schemaId))
         {
             return null;
         }
@@ -192,9 +192,9 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, E
         }
         catch (RegistryException e)
         {
-            if (frame.Id is { } id && !DataErrors.IsTransient(e) && _unknown.Count < MaxUnknownSchemas)
+            if (frame.Id is { } id && !DataErrors.IsTransient(e) && _unknownSchemaIds.Count < MaxUnknownSchemas)
             {
-                _unknown.Add(id);
+                _unknownSchemaIds.Add(id);
             }
 
             return null;

@@ -35,7 +35,7 @@ internal sealed class OpenApiDocument
         var document = new OpenApiDocument();
         foreach (var route in routes)
         {
-            document.Add(route);
+            document.AddRoute(route);
         }
 
         return JsonSerializer.SerializeToUtf8Bytes(
@@ -55,7 +55,7 @@ internal sealed class OpenApiDocument
             V3Json.Relaxed.JsonObject);
     }
 
-    private void Add(RouteEndpoint route)
+    private void AddRoute(RouteEndpoint route)
     {
         var path = route.RoutePattern.RawText!;
         if (_paths[path] is not JsonObject methods)
@@ -67,11 +67,11 @@ internal sealed class OpenApiDocument
         foreach (var method in route.Metadata.GetMetadata<HttpMethodMetadata>()?.HttpMethods ?? [])
         {
             var doc = route.Metadata.GetMetadata<RouteDoc>() ?? V2Docs.Find(method, path);
-            methods[method.ToLowerInvariant()] = Describe(route, path, doc);
+            methods[method.ToLowerInvariant()] = DescribeOperation(route, path, doc);
         }
     }
 
-    private JsonObject Describe(RouteEndpoint route, string path, RouteDoc doc)
+    private JsonObject DescribeOperation(RouteEndpoint route, string path, RouteDoc doc)
     {
         var types = route.Metadata.GetMetadata<ServedTypes>()?.MediaTypes ?? [Json];
         var operation = new JsonObject
@@ -80,14 +80,14 @@ internal sealed class OpenApiDocument
             ["tags"] = new JsonArray(path.StartsWith("/v3", StringComparison.Ordinal) ? "v3" : "v2"),
             ["parameters"] = new JsonArray(
             [
-                .. route.RoutePattern.Parameters.Select(ToParameter),
-                .. doc.Query.Select(parameter => ToParameter(parameter, "query")),
-                .. doc.Headers.Select(header => ToParameter(header, "header")),
+                .. route.RoutePattern.Parameters.Select(DescribeParameter),
+                .. doc.Query.Select(parameter => DescribeParameter(parameter, "query")),
+                .. doc.Headers.Select(header => DescribeParameter(header, "header")),
             ]),
         };
         if (doc.Body is { } body)
         {
-            operation["requestBody"] = new JsonObject { ["required"] = true, ["content"] = ContentOf(body, types) };
+            operation["requestBody"] = new JsonObject { ["required"] = true, ["content"] = DescribeContent(body, types) };
         }
 
         operation["responses"] = new JsonObject
@@ -96,7 +96,7 @@ internal sealed class OpenApiDocument
             ["default"] = new JsonObject
             {
                 ["description"] = "An error.",
-                ["content"] = new JsonObject { [Json] = new JsonObject { ["schema"] = ReferTo(ErrorSchema) } }
+                ["content"] = new JsonObject { [Json] = new JsonObject { ["schema"] = CreateSchemaReference(ErrorSchema) } }
             },
         };
         return operation;
@@ -112,21 +112,21 @@ internal sealed class OpenApiDocument
         return new JsonObject
         {
             ["description"] = doc.IsStream ? "One object for each record." : "The response.",
-            ["content"] = ContentOf(response, mediaTypes),
+            ["content"] = DescribeContent(response, mediaTypes),
         };
     }
 
-    private static JsonNode ToParameter(RoutePatternParameterPart parameter)
+    private static JsonNode DescribeParameter(RoutePatternParameterPart parameter)
     {
         var isNumeric = parameter.Name is "partition_id" or "broker_id" or "partition";
         var type = isNumeric ? "integer" : "string";
-        return ToParameter(parameter.Name, "path", "", type, isRequired: true);
+        return DescribeParameter(parameter.Name, "path", "", type, isRequired: true);
     }
 
-    private static JsonObject ToParameter(QueryParameter parameter, string place) =>
-        ToParameter(parameter.Name, place, parameter.Description, parameter.Type, parameter.IsRequired);
+    private static JsonObject DescribeParameter(QueryParameter parameter, string place) =>
+        DescribeParameter(parameter.Name, place, parameter.Description, parameter.Type, parameter.IsRequired);
 
-    private static JsonObject ToParameter(string name, string place, string description, string type, bool isRequired)
+    private static JsonObject DescribeParameter(string name, string place, string description, string type, bool isRequired)
     {
         var parameter =
             new JsonObject { ["name"] = name, ["in"] = place, ["required"] = isRequired, ["schema"] = new JsonObject { ["type"] = type } };
@@ -138,35 +138,35 @@ internal sealed class OpenApiDocument
         return parameter;
     }
 
-    private JsonObject ContentOf(Type type, IReadOnlyList<string> mediaTypes)
+    private JsonObject DescribeContent(Type type, IReadOnlyList<string> mediaTypes)
     {
         var content = new JsonObject();
         foreach (var mediaType in mediaTypes)
         {
-            content.Add(mediaType, new JsonObject { ["schema"] = SchemaOf(type) });
+            content.Add(mediaType, new JsonObject { ["schema"] = GetOrAddSchema(type) });
         }
 
         return content;
     }
 
-    private JsonObject SchemaOf(Type type)
+    private JsonObject GetOrAddSchema(Type type)
     {
-        var name = NameOf(type);
+        var name = GetSchemaName(type);
         if (!_schemas.ContainsKey(name))
         {
             _schemas[name] = (V2Json.Relaxed.GetTypeInfo(type) ?? V3Json.Relaxed.GetTypeInfo(type)!).GetJsonSchemaAsNode();
         }
 
-        return ReferTo(name);
+        return CreateSchemaReference(name);
     }
 
-    private static JsonObject ReferTo(string schema) => new() { ["$ref"] = $"#/components/schemas/{schema}" };
+    private static JsonObject CreateSchemaReference(string schema) => new() { ["$ref"] = $"#/components/schemas/{schema}" };
 
-    private static string NameOf(Type type)
+    private static string GetSchemaName(Type type)
     {
         if (type.IsGenericType)
         {
-            return $"{NameOf(type.GenericTypeArguments[0])}List";
+            return $"{GetSchemaName(type.GenericTypeArguments[0])}List";
         }
 
         // Released documents call a response "Answer", and generated clients have named their classes accordingly.

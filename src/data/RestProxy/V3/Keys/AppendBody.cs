@@ -17,7 +17,7 @@ internal static class AppendBody
         var records = new List<KeyRecord<byte[]>>();
         var record = new RecordRequest();
         var value = new ArrayBufferWriter<byte>();
-        foreach (var json in Split(body.GetBuffer().AsMemory(0, (int)body.Length)))
+        foreach (var json in SplitRecords(body.GetBuffer().AsMemory(0, (int)body.Length)))
         {
             record.Read(json);
             if (record.Key.IsGiven || record.Partition is not null)
@@ -35,7 +35,7 @@ internal static class AppendBody
         return records;
     }
 
-    private static List<ReadOnlyMemory<byte>> Split(ReadOnlyMemory<byte> json)
+    private static List<ReadOnlyMemory<byte>> SplitRecords(ReadOnlyMemory<byte> json)
     {
         var reader = new Utf8JsonReader(json.Span, new JsonReaderOptions { MaxDepth = RecordRequest.MaxDepth });
         var records = new List<ReadOnlyMemory<byte>>();
@@ -88,5 +88,5 @@ internal static class AppendBody
         reader.TokenType == JsonTokenType.EndArray && !reader.Read();
 
     private static RejectedException CreateShapeError() =>
-        V3Errors.Payload("""Send a record such as {"value":{"type":"STRING","data":"hello"}}, or an array of records.""");
+        V3Errors.InvalidPayload("""Send a record such as {"value":{"type":"STRING","data":"hello"}}, or an array of records.""");
 }

@@ -30,13 +30,13 @@ internal sealed class KeyEndpoints(Upstream upstream)
 
     public void Map(ClusterRoutes routes)
     {
-        routes.Get(Path, ReadAsync, new RouteDoc("Reads a key's version and records through the key index. The next page begins at next_version.")
+        routes.Get(Path, ReadKeyRecordsAsync, new RouteDoc("Reads a key's version and records through the key index. The next page begins at next_version.")
         {
             Query = ReadParameters,
             Headers = [IfMatch, new("If-None-Match", "Versions in quotes. If the key has one of them, the status is 304.")],
             Response = typeof(KeyRecordsData),
         });
-        routes.Post(Path, AppendAsync, new RouteDoc("Appends a record or an array of records to a key, all or none, if it has the expected version.")
+        routes.Post(Path, AppendKeyRecordsAsync, new RouteDoc("Appends a record or an array of records to a key, all or none, if it has the expected version.")
         {
             Query = KeyParameter.Parameters,
             Headers =
@@ -50,16 +50,16 @@ internal sealed class KeyEndpoints(Upstream upstream)
         });
     }
 
-    private async Task ReadAsync(ClusterRequest request)
+    private async Task ReadKeyRecordsAsync(ClusterRequest request)
     {
-        ReadRequest.RejectUnknown(request, ReadParameters);
+        ReadRequest.RejectUnknownParameters(request, ReadParameters);
         var http = request.Http;
-        var expectedVersion = Preconditions.IfMatch(http.Request);
-        var codecs = await upstream.CodecsAsync(http);
-        var valueFormat = ReadRequest.FormatOf(ReadRequest.ValueFormatName, request.Query(ReadRequest.ValueFormatName));
-        var recordWriter = new RecordText(codecs, await upstream.SchemasAsync(http), KeyParameter.FormatOf(request), valueFormat);
+        var expectedVersion = Preconditions.ParseIfMatch(http.Request);
+        var codecs = await upstream.GetCodecsAsync(http);
+        var valueFormat = ReadRequest.ParseFormat(ReadRequest.ValueFormatName, request.GetQueryValue(ReadRequest.ValueFormatName));
+        var recordWriter = new RecordText(codecs, await upstream.GetSchemasAsync(http), KeyParameter.GetKeyFormat(request), valueFormat);
         var page = await ReadPageAsync(request, await KeyParameter.ReadAsync(request, codecs));
-        http.Response.Headers.ETag = Preconditions.TagOf(page.Version);
+        http.Response.Headers.ETag = Preconditions.FormatEntityTag(page.Version);
         http.Response.Headers.CacheControl = "no-cache";
         if (expectedVersion is not null && expectedVersion != page.Version)
         {
@@ -75,32 +75,32 @@ internal sealed class KeyEndpoints(Upstream upstream)
         }
     }
 
-    private async Task AppendAsync(ClusterRequest request)
+    private async Task AppendKeyRecordsAsync(ClusterRequest request)
     {
-        ReadRequest.RejectUnknown(request, KeyParameter.Parameters);
-        var expectedVersion = Preconditions.ExpectedVersion(request.Http.Request);
-        var id = Preconditions.AppendId(request.Http.Request);
-        var codecs = await upstream.CodecsAsync(request.Http);
+        ReadRequest.RejectUnknownParameters(request, KeyParameter.Parameters);
+        var expectedVersion = Preconditions.GetExpectedVersion(request.Http.Request);
+        var id = Preconditions.GetAppendId(request.Http.Request);
+        var codecs = await upstream.GetCodecsAsync(request.Http);
         var key = await KeyParameter.ReadAsync(request, codecs);
         var records = await AppendBody.ReadAsync(request, codecs);
         try
         {
             var version = await request.Client.Keys.AppendRecordsAsync(
                 request.Topic, key, expectedVersion, records, appendId: id, cancellation: request.Cancellation);
-            request.Http.Response.Headers.ETag = Preconditions.TagOf(version);
+            request.Http.Response.Headers.ETag = Preconditions.FormatEntityTag(version);
             await request.RespondAsync(new KeyVersionData(version), V3Json.Relaxed.KeyVersionData);
         }
         catch (VersionConflictException e)
         {
-            request.Http.Response.Headers.ETag = Preconditions.TagOf(e.ActualVersion);
+            request.Http.Response.Headers.ETag = Preconditions.FormatEntityTag(e.ActualVersion);
             await RespondConflictAsync(request, e.Message, e.ActualVersion);
         }
     }
 
     private static Task<KeyPage<byte[], byte[]>> ReadPageAsync(ClusterRequest request, byte[] key)
     {
-        var limit = request.Query(Limit) is { } count ? (int)ReadRequest.Number(Limit, count, MaxLimit) : DefaultLimit;
-        var from = request.Query(From) ?? "0";
+        var limit = request.GetQueryValue(Limit) is { } count ? (int)ReadRequest.ParseNumber(Limit, count, MaxLimit) : DefaultLimit;
+        var from = request.GetQueryValue(From) ?? "0";
         var keys = request.Client.Keys;
         if (from == Latest && limit > 0)
         {
@@ -127,7 +127,7 @@ internal sealed class KeyEndpoints(Upstream upstream)
             if (count > 0)
             {
                 // JSON can be many times as large as its records, so the page may end earlier than the broker's.
-                var isFull = ConsumeEndpoints.IsFull(json, reservation);
+                var isFull = ConsumeEndpoints.ChargeBufferAndCheckFull(json, reservation);
                 if (isFull)
                 {
                     break;

@@ -25,15 +25,15 @@ internal static class KeyParameter
         new(SchemaId, "The schema that the key was written with. Left out: the latest of the topic's subject.", "integer"),
     ];
 
-    public static EmbeddedFormat? FormatOf(ClusterRequest request) =>
-        ReadRequest.FormatOf(ReadRequest.KeyFormatName, request.Query(ReadRequest.KeyFormatName));
+    public static EmbeddedFormat? GetKeyFormat(ClusterRequest request) =>
+        ReadRequest.ParseFormat(ReadRequest.KeyFormatName, request.GetQueryValue(ReadRequest.KeyFormatName));
 
     /// <exception cref="RejectedException">There is not exactly one key, or it does not fit its format.</exception>
     public static async Task<byte[]> ReadAsync(ClusterRequest request, RecordCodecs codecs)
     {
-        var rawKey = BytesOf(request);
-        var format = FormatOf(request);
-        var id = request.Query(SchemaId) is { } text ? (int?)ReadRequest.Number(SchemaId, text, int.MaxValue) : null;
+        var rawKey = ReadRawKey(request);
+        var format = GetKeyFormat(request);
+        var id = request.GetQueryValue(SchemaId) is { } text ? (int?)ReadRequest.ParseNumber(SchemaId, text, int.MaxValue) : null;
         if (id is not null && format is not { HasSchema: true })
         {
             throw V3Errors.BadRequest($"{SchemaId} needs {ReadRequest.KeyFormatName}=AVRO, JSONSCHEMA or PROTOBUF.");
@@ -44,16 +44,16 @@ internal static class KeyParameter
             case null or EmbeddedFormat.String:
                 return rawKey;
             case EmbeddedFormat.Binary:
-                return FromBase64(rawKey);
+                return DecodeBase64Key(rawKey);
             default:
                 var choice = new SchemaChoice { Format = format, Id = id };
                 var writer = await codecs.FindWriterAsync(request.Topic, KeyOrValue.Key, choice, request.Cancellation);
-                return FromJson(rawKey, writer);
+                return SerializeJsonKey(rawKey, writer);
         }
     }
 
     /// <summary>The decoded query cannot be used: it keeps escapes that are no UTF-8, so <c>%FF</c> and <c>%25FF</c> would be one key.</summary>
-    private static byte[] BytesOf(ClusterRequest request)
+    private static byte[] ReadRawKey(ClusterRequest request)
     {
         var keys = new List<byte[]>();
         foreach (var pair in new QueryStringEnumerable(request.Http.Request.QueryString.Value))
@@ -73,7 +73,7 @@ internal static class KeyParameter
         return key;
     }
 
-    private static byte[] FromBase64(byte[] rawKey)
+    private static byte[] DecodeBase64Key(byte[] rawKey)
     {
         // An unescaped plus arrives as a space, which the decoder would skip.
         var text = Encoding.Latin1.GetString(rawKey).Replace(' ', '-').Replace('+', '-').Replace('/', '_');
@@ -85,7 +85,7 @@ internal static class KeyParameter
         return Base64Url.DecodeFromChars(text);
     }
 
-    private static byte[] FromJson(byte[] rawKey, DataWriter writer)
+    private static byte[] SerializeJsonKey(byte[] rawKey, DataWriter writer)
     {
         if (!Utf8.IsValid(rawKey))
         {

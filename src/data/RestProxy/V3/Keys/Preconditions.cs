@@ -9,13 +9,13 @@ internal static class Preconditions
 {
     public const string IdempotencyKey = "Idempotency-Key";
 
-    public static string TagOf(long version) => string.Create(CultureInfo.InvariantCulture, $"\"{version}\"");
+    public static string FormatEntityTag(long version) => string.Create(CultureInfo.InvariantCulture, $"\"{version}\"");
 
     /// <summary>The version that an append expects. It is <see cref="KeyVersion.Any"/> only if the request has neither header.</summary>
     /// <exception cref="RejectedException">The headers do not name exactly one version.</exception>
-    public static long ExpectedVersion(HttpRequest request)
+    public static long GetExpectedVersion(HttpRequest request)
     {
-        var matchVersion = IfMatch(request);
+        var matchVersion = ParseIfMatch(request);
         var ifNoneMatch = request.Headers.IfNoneMatch;
         if (ifNoneMatch.Count == 0)
         {
@@ -36,8 +36,8 @@ internal static class Preconditions
     }
 
     /// <returns>Null if the request has no such header.</returns>
-    /// <exception cref="RejectedException">It is not one tag that <see cref="TagOf"/> can have written.</exception>
-    public static long? IfMatch(HttpRequest request) => request.Headers.IfMatch switch
+    /// <exception cref="RejectedException">It is not one tag that <see cref="FormatEntityTag"/> can have written.</exception>
+    public static long? ParseIfMatch(HttpRequest request) => request.Headers.IfMatch switch
     {
         [] => null,
         [var tag] when TryParseEntityTag(tag, out var version) => version,
@@ -46,11 +46,11 @@ internal static class Preconditions
 
     /// <summary>Whether the client of a read has this version. A header that cannot be parsed matches nothing.</summary>
     public static bool IsUnchanged(HttpRequest request, long version) =>
-        request.GetTypedHeaders().IfNoneMatch.Any(known => known.Tag == "*" || known.Tag == TagOf(version));
+        request.GetTypedHeaders().IfNoneMatch.Any(known => known.Tag == "*" || known.Tag == FormatEntityTag(version));
 
     /// <returns>Null if the request has no such header.</returns>
     /// <exception cref="RejectedException">It is empty or repeated.</exception>
-    public static string? AppendId(HttpRequest request)
+    public static string? GetAppendId(HttpRequest request)
     {
         var values = request.Headers[IdempotencyKey];
         if (values.Count == 0)
@@ -71,7 +71,7 @@ internal static class Preconditions
     private static bool TryParseEntityTag(string? tag, out long version) =>
         long.TryParse(RemoveQuotes(tag), CultureInfo.InvariantCulture, out version)
         && version >= KeyVersion.None
-        && tag == TagOf(version);
+        && tag == FormatEntityTag(version);
 
     private static string? RemoveQuotes(string? text) => text is ['"', .. var content, '"'] ? content : text;
 }

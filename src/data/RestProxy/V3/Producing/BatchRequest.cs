@@ -6,7 +6,7 @@ namespace Milena.RestProxy.V3.Producing;
 /// <summary>Splits a request body into its records, each of which has an id.</summary>
 internal static partial class BatchRequest
 {
-    private const int Code = 42208;
+    private const int InvalidBatchCode = 42208;
 
     /// <returns>The JSON of each record, by its id.</returns>
     /// <exception cref="RejectedException">The body is not a batch, or an id is missing or duplicated.</exception>
@@ -17,13 +17,13 @@ internal static partial class BatchRequest
         var json = buffer.GetBuffer().AsMemory(0, (int)buffer.Length);
         if (json.IsEmpty)
         {
-            throw new RejectedException(Code, "The request has no body. Send the records as JSON in 'entries'.");
+            throw new RejectedException(InvalidBatchCode, "The request has no body. Send the records as JSON in 'entries'.");
         }
 
-        var entries = Split(json);
+        var entries = SplitEntries(json);
         if (entries.Count == 0)
         {
-            throw new RejectedException(Code, "Empty batch.");
+            throw new RejectedException(InvalidBatchCode, "Empty batch.");
         }
 
         var record = new RecordRequest();
@@ -34,12 +34,12 @@ internal static partial class BatchRequest
             record.Read(entry, isInBatch: true);
             if (record.Id is not { } id || !Id().IsMatch(id))
             {
-                throw new RejectedException(Code, "The id of an entry takes 1 to 80 letters, digits, '-' and '_'.");
+                throw new RejectedException(InvalidBatchCode, "The id of an entry takes 1 to 80 letters, digits, '-' and '_'.");
             }
 
             if (!ids.Add(id))
             {
-                throw new RejectedException(Code, $"Each entry needs its own id, and {id} comes twice.");
+                throw new RejectedException(InvalidBatchCode, $"Each entry needs its own id, and {id} comes twice.");
             }
 
             batch.Add((id, entry));
@@ -48,7 +48,7 @@ internal static partial class BatchRequest
         return batch;
     }
 
-    private static List<ReadOnlyMemory<byte>> Split(ReadOnlyMemory<byte> json)
+    private static List<ReadOnlyMemory<byte>> SplitEntries(ReadOnlyMemory<byte> json)
     {
         var reader = new Utf8JsonReader(json.Span, new JsonReaderOptions { MaxDepth = RecordRequest.MaxDepth });
         var entries = new List<ReadOnlyMemory<byte>>();

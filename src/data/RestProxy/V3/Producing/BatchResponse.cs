@@ -33,7 +33,7 @@ internal static class BatchResponse
             }
             catch (ClientException e)
             {
-                error = V3Errors.Of(e);
+                error = V3Errors.FromClusterError(e);
             }
 
             if (hasFailed)

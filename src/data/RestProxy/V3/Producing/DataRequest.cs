@@ -65,7 +65,7 @@ internal sealed class DataRequest
             }
             else
             {
-                ReadSchema(ref reader);
+                ReadSchemaProperty(ref reader);
             }
         }
     }
@@ -140,7 +140,7 @@ internal sealed class DataRequest
             ?? throw V3Errors.BadRequest($"Bad Request: there is no type {name}. Use BINARY, JSON, STRING, AVRO, JSONSCHEMA or PROTOBUF.");
     }
 
-    private void ReadSchema(ref Utf8JsonReader reader)
+    private void ReadSchemaProperty(ref Utf8JsonReader reader)
     {
         var name = reader.GetString()!;
         reader.Read();

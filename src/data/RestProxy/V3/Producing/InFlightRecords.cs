@@ -16,14 +16,14 @@ internal sealed class InFlightRecords(MemoryReservation reservation)
 
     private readonly Channel<SentRecord> _records = Channel.CreateUnbounded<SentRecord>(
         new UnboundedChannelOptions { SingleReader = true, SingleWriter = true });
-    private TaskCompletionSource? _capacity;
+    private TaskCompletionSource? _capacityWaiter;
 
     private bool IsFull => reservation.Bytes > Capacity || reservation.IsBufferFull;
 
     /// <returns>Completes when there is space for the next record.</returns>
     public ValueTask AddAsync(in SentRecord record)
     {
-        reservation.Overdraw(CostOf(record));
+        reservation.Overdraw(GetMemoryCost(record));
         _records.Writer.TryWrite(record);
         return IsFull ? new ValueTask(WaitForCapacityAsync()) : ValueTask.CompletedTask;
     }
@@ -37,23 +37,23 @@ internal sealed class InFlightRecords(MemoryReservation reservation)
     public bool TryTake([MaybeNullWhen(false)] out SentRecord record) => _records.Reader.TryRead(out record);
 
     /// <summary>Frees the space of a record that was taken and is now written or has failed.</summary>
-    public void Done(in SentRecord record)
+    public void Release(in SentRecord record)
     {
-        reservation.Shrink(CostOf(record));
-        if (!IsFull && Volatile.Read(ref _capacity) is not null)
+        reservation.Shrink(GetMemoryCost(record));
+        if (!IsFull && Volatile.Read(ref _capacityWaiter) is not null)
         {
-            Interlocked.Exchange(ref _capacity, null)?.TrySetResult();
+            Interlocked.Exchange(ref _capacityWaiter, null)?.TrySetResult();
         }
     }
 
-    private static int CostOf(in SentRecord record) => record.Bytes + RecordCost;
+    private static int GetMemoryCost(in SentRecord record) => record.Bytes + RecordCost;
 
     private async Task WaitForCapacityAsync()
     {
         while (true)
         {
             var waiter = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            Interlocked.Exchange(ref _capacity, waiter);
+            Interlocked.Exchange(ref _capacityWaiter, waiter);
             // Check again: capacity may have been freed before the waiter was published.
             if (!IsFull)
             {

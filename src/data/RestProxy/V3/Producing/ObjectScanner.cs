@@ -7,11 +7,11 @@ namespace Milena.RestProxy.V3.Producing;
 /// </summary>
 internal struct ObjectScanner
 {
-    private static readonly SearchValues<byte> Structure = SearchValues.Create("{}\""u8);
-    private static readonly SearchValues<byte> EndOfText = SearchValues.Create("\"\\"u8);
+    private static readonly SearchValues<byte> BraceOrQuote = SearchValues.Create("{}\""u8);
+    private static readonly SearchValues<byte> QuoteOrBackslash = SearchValues.Create("\"\\"u8);
 
     private int _depth;
-    private bool _isInText;
+    private bool _isInString;
     private bool _isEscaped;
 
     /// <summary>Whether an object has begun and not ended.</summary>
@@ -29,7 +29,7 @@ internal struct ObjectScanner
                 continue;
             }
 
-            var delimiters = _isInText ? EndOfText : Structure;
+            var delimiters = _isInString ? QuoteOrBackslash : BraceOrQuote;
             var distance = bytes[position..].IndexOfAny(delimiters);
             if (distance < 0)
             {
@@ -40,7 +40,7 @@ internal struct ObjectScanner
             switch (bytes[position])
             {
                 case (byte)'"':
-                    _isInText = !_isInText;
+                    _isInString = !_isInString;
                     break;
                 case (byte)'\\':
                     _isEscaped = true;

@@ -23,7 +23,7 @@ internal sealed class ObjectStream(Stream body, RequestMemory memory) : IDisposa
     private int _scanned;
     private int _end;
     private bool _isEnded;
-    private bool _isBegun;
+    private bool _isPastByteOrderMark;
 
     /// <summary>Why the current object is skipped; null if it is kept.</summary>
     private RejectedException? _rejection;
@@ -39,7 +39,7 @@ internal sealed class ObjectStream(Stream body, RequestMemory memory) : IDisposa
     public bool TryNext(out ReadOnlyMemory<byte> json)
     {
         json = default;
-        if (!_scanner.IsInside && !TryBegin())
+        if (!_scanner.IsInside && !TrySkipToNextObject())
         {
             return false;
         }
@@ -47,7 +47,7 @@ internal sealed class ObjectStream(Stream body, RequestMemory memory) : IDisposa
         var length = _scanner.FindEnd(_buffer.AsSpan(_scanned.._end));
         if (length < 0)
         {
-            _rejection ??= Admit(_end - _start);
+            _rejection ??= ReserveForPartialObject(_end - _start);
             _scanned = _end;
             return false;
         }
@@ -95,7 +95,7 @@ internal sealed class ObjectStream(Stream body, RequestMemory memory) : IDisposa
     }
 
     /// <returns>Null if the buffer may grow for an unfinished object of this size.</returns>
-    private RejectedException? Admit(int bytes)
+    private RejectedException? ReserveForPartialObject(int bytes)
     {
         if (bytes >= MaxObjectBytes)
         {
@@ -113,9 +113,9 @@ internal sealed class ObjectStream(Stream body, RequestMemory memory) : IDisposa
         }
     }
 
-    private bool TryBegin()
+    private bool TrySkipToNextObject()
     {
-        if (!_isBegun)
+        if (!_isPastByteOrderMark)
         {
             // Editors and PowerShell begin files with a byte-order mark.
             var received = _buffer.AsSpan(_start.._end);
@@ -125,7 +125,7 @@ internal sealed class ObjectStream(Stream body, RequestMemory memory) : IDisposa
                 return false;
             }
 
-            _isBegun = true;
+            _isPastByteOrderMark = true;
             if (received.StartsWith(ByteOrderMark))
             {
                 _start += ByteOrderMark.Length;

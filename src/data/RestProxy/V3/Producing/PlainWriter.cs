@@ -25,7 +25,7 @@ internal static class PlainWriter
 
         if (format == EmbeddedFormat.String)
         {
-            WriteText(json, destination);
+            WriteUnescapedString(json, destination);
             return;
         }
 
@@ -33,13 +33,13 @@ internal static class PlainWriter
         var span = destination.GetSpan(Base64.GetMaxDecodedFromUtf8Length(text.Length) + 1);
         if (Base64.DecodeFromUtf8(text, span, out _, out var written) != OperationStatus.Done)
         {
-            written = DecodeUnusual(json, span);
+            written = DecodeLenientBase64(json, span);
         }
 
         destination.Advance(written);
     }
 
-    private static void WriteText(ReadOnlySpan<byte> json, IBufferWriter<byte> destination)
+    private static void WriteUnescapedString(ReadOnlySpan<byte> json, IBufferWriter<byte> destination)
     {
         if (!json.Contains((byte)'\\'))
         {
@@ -61,7 +61,7 @@ internal static class PlainWriter
     }
 
     /// <summary>Decodes base64 that lacks its padding or has escaped slashes, as some encoders write it.</summary>
-    private static int DecodeUnusual(ReadOnlySpan<byte> json, Span<byte> destination)
+    private static int DecodeLenientBase64(ReadOnlySpan<byte> json, Span<byte> destination)
     {
         var reader = new Utf8JsonReader(json);
         reader.Read();

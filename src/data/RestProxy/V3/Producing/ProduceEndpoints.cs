@@ -18,13 +18,13 @@ internal sealed class ProduceEndpoints(Upstream upstream)
     /// client, and fewer each for many.
     /// </summary>
     /// <remarks>When it is full, the proxy stops reading the request until the client reads responses.</remarks>
-    private const int MaxWaitingBytes = 64 << 20;
+    private const int MaxResponseBufferBytes = 64 << 20;
 
-    private const int MinWaitingBytes = 1 << 20;
+    private const int MinResponseBufferBytes = 1 << 20;
 
-    private const int AllWaitingBytes = 128 << 20;
+    private const int TotalResponseBufferBytes = 128 << 20;
 
-    private const int LongBytes = 64 << 10;
+    private const int LingerThresholdBytes = 64 << 10;
 
     private const int SegmentBytes = 32 << 10;
 
@@ -32,7 +32,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
     private const int FlushBytes = 16 << 10;
 
     /// <summary>The longest body that is served in one piece, if it has arrived whole.</summary>
-    private const int WholeBytes = 4 << 10;
+    private const int MaxShortBodyBytes = 4 << 10;
 
     /// <summary>Space for the response to one record.</summary>
     private const int ResponseBytes = 512;
@@ -43,7 +43,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
     private readonly BoundedCache<string, ResponseText> _knownPaths = new(MaxKnownPaths);
 
     private readonly TopicCheck _topics = new();
-    private int _streams;
+    private int _activeStreams;
 
     public void Map(ClusterRoutes routes)
     {
@@ -79,7 +79,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
             return false;
         }
 
-        var (producer, codecs) = upstream.WritersOf(context);
+        var (producer, codecs) = upstream.GetProducerAndCodecs(context);
         if (!TopicCreation.IsKnown(producer, text.Topic))
         {
             return false;
@@ -101,10 +101,10 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         using var objects = new ObjectStream(context.Request.Body, RequestMemory.Of(context));
         if (!await objects.FillAsync(request.Cancellation))
         {
-            throw V3Errors.Payload("The request has no body. Send a record as a JSON object.");
+            throw V3Errors.InvalidPayload("The request has no body. Send a record as a JSON object.");
         }
 
-        var sender = await OpenSenderAsync(request, isLong: context.Request.ContentLength is null or > LongBytes);
+        var sender = await OpenSenderAsync(request, isLong: context.Request.ContentLength is null or > LingerThresholdBytes);
         if (sender.TopicExists && !_knownPaths.TryGet(context.Request.Path.Value!, out _))
         {
             _knownPaths.Add(context.Request.Path.Value!, new ResponseText(request.ClusterId, request.Topic), cost: 1);
@@ -113,9 +113,9 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         var text = new ResponseText(request.ClusterId, request.Topic);
         context.Response.ContentType = "application/json";
         var hasWholeBody = objects.BytesRead == context.Request.ContentLength;
-        if (hasWholeBody && objects.BytesRead <= WholeBytes)
+        if (hasWholeBody && objects.BytesRead <= MaxShortBodyBytes)
         {
-            await ProduceWholeAsync(context, objects, sender, text);
+            await ProduceShortBodyAsync(context, objects, sender, text);
         }
         else
         {
@@ -123,10 +123,10 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         }
     }
 
-    private static async Task ProduceWholeAsync(HttpContext context, ObjectStream objects, RecordSender sender, ResponseText text)
+    private static async Task ProduceShortBodyAsync(HttpContext context, ObjectStream objects, RecordSender sender, ResponseText text)
     {
         var records = new List<SentRecord>(capacity: 1);
-        await SendAsync(
+        await ReadAndSendRecordsAsync(
             objects,
             sender,
             record =>
@@ -150,18 +150,18 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         var budget = RequestMemory.Of(context).Budget;
         using var reservation = budget.Open("The request");
         var records = new InFlightRecords(reservation);
-        var totalBufferBytes = Math.Min(AllWaitingBytes, budget.MaxBytes / 4);
-        var activeStreams = Interlocked.Increment(ref _streams);
-        var bufferBytes = Math.Clamp(totalBufferBytes / activeStreams, MinWaitingBytes, MaxWaitingBytes);
+        var totalBufferBytes = Math.Min(TotalResponseBufferBytes, budget.MaxBytes / 4);
+        var activeStreams = Interlocked.Increment(ref _activeStreams);
+        var bufferBytes = Math.Clamp(totalBufferBytes / activeStreams, MinResponseBufferBytes, MaxResponseBufferBytes);
         var responses = new Pipe(new PipeOptions(
             pauseWriterThreshold: bufferBytes,
             resumeWriterThreshold: bufferBytes / 2,
             minimumSegmentSize: SegmentBytes));
-        var writingResponses = RespondAsync(records, responses.Writer, text);
-        var copyingToClient = LeaveAsync(responses.Reader, context);
+        var writingResponses = WriteResponsesInOrderAsync(records, responses.Writer, text);
+        var copyingToClient = CopyResponsesToClientAsync(responses.Reader, context);
         try
         {
-            await SendAsync(objects, sender, record => records.AddAsync(record), context.RequestAborted);
+            await ReadAndSendRecordsAsync(objects, sender, record => records.AddAsync(record), context.RequestAborted);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
@@ -173,7 +173,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
             records.Complete();
             await writingResponses;
             await copyingToClient;
-            Interlocked.Decrement(ref _streams);
+            Interlocked.Decrement(ref _activeStreams);
         }
     }
 
@@ -201,14 +201,14 @@ internal sealed class ProduceEndpoints(Upstream upstream)
     private async ValueTask<RecordSender> OpenSenderAsync(ClusterRequest request, bool isLong)
     {
         var context = request.Http;
-        var producer = isLong ? await upstream.LingeringProducerAsync(context) : await upstream.ProducerAsync(context);
-        var codecs = await upstream.CodecsAsync(context);
-        var metadataProducer = await upstream.ProducerAsync(context);
+        var producer = isLong ? await upstream.GetLingeringProducerAsync(context) : await upstream.GetProducerAsync(context);
+        var codecs = await upstream.GetCodecsAsync(context);
+        var metadataProducer = await upstream.GetProducerAsync(context);
         var exists = await _topics.ExistsAsync(request.Admin, metadataProducer, request.Topic, request.Cancellation);
         return new RecordSender(producer, codecs, request.Topic, exists, upstream.Options, request.Cancellation);
     }
 
-    private static async Task SendAsync(ObjectStream objects, RecordSender sender, Func<SentRecord, ValueTask> onSent, CancellationToken cancellation)
+    private static async Task ReadAndSendRecordsAsync(ObjectStream objects, RecordSender sender, Func<SentRecord, ValueTask> onSent, CancellationToken cancellation)
     {
         var request = new RecordRequest();
         while (true)
@@ -234,7 +234,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         }
     }
 
-    private static async Task RespondAsync(InFlightRecords records, PipeWriter responses, ResponseText text)
+    private static async Task WriteResponsesInOrderAsync(InFlightRecords records, PipeWriter responses, ResponseText text)
     {
         while (await records.WaitAsync())
         {
@@ -246,7 +246,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
                 }
 
                 await WriteResponseAsync(record, responses, text);
-                records.Done(record);
+                records.Release(record);
             }
 
             await responses.FlushAsync();
@@ -267,14 +267,14 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         }
         catch (ClientException e)
         {
-            record = new SentRecord(V3Errors.Of(e));
+            record = new SentRecord(V3Errors.FromClusterError(e));
         }
 
         ResponseText.WriteError(null, record.Error!, responses);
         responses.Write("\r\n"u8);
     }
 
-    private static async Task LeaveAsync(PipeReader responses, HttpContext context)
+    private static async Task CopyResponsesToClientAsync(PipeReader responses, HttpContext context)
     {
         try
         {

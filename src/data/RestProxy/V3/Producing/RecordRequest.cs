@@ -99,7 +99,7 @@ internal sealed class RecordRequest
         else if (reader.ValueTextEquals("timestamp"u8))
         {
             reader.Read();
-            Timestamp = ReadTime(ref reader);
+            Timestamp = ReadTimestamp(ref reader);
         }
         else if (reader.ValueTextEquals("headers"u8))
         {
@@ -117,7 +117,7 @@ internal sealed class RecordRequest
         }
     }
 
-    private static DateTimeOffset? ReadTime(ref Utf8JsonReader reader) => reader.TokenType switch
+    private static DateTimeOffset? ReadTimestamp(ref Utf8JsonReader reader) => reader.TokenType switch
     {
         JsonTokenType.Null => null,
         JsonTokenType.String when reader.TryGetDateTimeOffset(out var time) && time >= DateTimeOffset.UnixEpoch => time,
@@ -136,7 +136,7 @@ internal sealed class RecordRequest
 
         if (reader.TokenType != JsonTokenType.StartArray)
         {
-            throw BadHeaders();
+            throw CreateInvalidHeadersError();
         }
 
         Headers = [];
@@ -150,7 +150,7 @@ internal sealed class RecordRequest
     {
         if (reader.TokenType != JsonTokenType.StartObject)
         {
-            throw BadHeaders();
+            throw CreateInvalidHeadersError();
         }
 
         string? name = null;
@@ -172,23 +172,23 @@ internal sealed class RecordRequest
 
                 if (reader.TokenType != JsonTokenType.String || !reader.TryGetBytesFromBase64(out value))
                 {
-                    throw BadHeaders();
+                    throw CreateInvalidHeadersError();
                 }
             }
             else
             {
-                throw BadHeaders();
+                throw CreateInvalidHeadersError();
             }
         }
 
         if (name is null)
         {
-            throw BadHeaders();
+            throw CreateInvalidHeadersError();
         }
 
         return new(name, value);
     }
 
-    private static RejectedException BadHeaders() =>
+    private static RejectedException CreateInvalidHeadersError() =>
         V3Errors.BadRequest("""Bad Request: headers are a list of objects such as {"name":"a","value":"Yg=="}, whose values are in base64.""");
 }

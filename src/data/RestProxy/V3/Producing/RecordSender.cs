@@ -9,10 +9,10 @@ internal sealed class RecordSender(
     Producer producer, RecordCodecs codecs, string topic, bool exists, RestOptions options, CancellationToken cancellation)
 {
     private readonly ArrayBufferWriter<byte> _bytes = new();
-    private bool _exists = exists;
-    private bool _isMissing;
+    private bool _topicExists = exists;
+    private bool _hasCreationTimedOut;
 
-    public bool TopicExists => _exists;
+    public bool TopicExists => _topicExists;
 
     /// <returns>Completes when the record is queued in its partition's order, before it is written.</returns>
     public async ValueTask<SentRecord> SendAsync(RecordRequest request)
@@ -29,9 +29,9 @@ internal sealed class RecordSender(
             var timestamp = request.Timestamp ?? options.Time.GetUtcNow();
             var key = hasKey ? written[..keyBytes] : (ReadOnlyMemory<byte>?)null;
             var value = hasValue ? written[keyBytes..] : (ReadOnlyMemory<byte>?)null;
-            if (!_exists)
+            if (!_topicExists)
             {
-                await FindTopicAsync();
+                await WaitForTopicAsync();
             }
 
             var sending = producer.SendAsync(topic, key, value, SentBytes.Serde, SentBytes.Serde, request.Headers, request.Partition, timestamp);
@@ -44,20 +44,20 @@ internal sealed class RecordSender(
         catch (ClientException e)
         {
             // The error concerns only this record, such as its size.
-            return new SentRecord(V3Errors.Of(e));
+            return new SentRecord(V3Errors.FromClusterError(e));
         }
     }
 
     /// <exception cref="RejectedException">There is no such topic, and the brokers do not create it.</exception>
-    private async ValueTask FindTopicAsync()
+    private async ValueTask WaitForTopicAsync()
     {
-        if (!_isMissing)
+        if (!_hasCreationTimedOut)
         {
-            _exists = await TopicCreation.TryAsync(producer, topic, options, cancellation);
-            _isMissing = !_exists;
+            _topicExists = await TopicCreation.TryWaitForTopicAsync(producer, topic, options, cancellation);
+            _hasCreationTimedOut = !_topicExists;
         }
 
-        if (_isMissing)
+        if (_hasCreationTimedOut)
         {
             throw V3Errors.TopicNotFound(topic);
         }

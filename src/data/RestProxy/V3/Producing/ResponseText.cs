@@ -19,25 +19,25 @@ internal sealed class ResponseText(string clusterId, string topic)
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
 
     /// <summary>The JSON that every successful response starts with.</summary>
-    private readonly byte[] _beginning = Encoding.UTF8.GetBytes($$"""{"error_code":{{Ok}},{{Place(clusterId, topic)}}""");
+    private readonly byte[] _successPrefix = Encoding.UTF8.GetBytes($$"""{"error_code":{{Ok}},{{FormatTopicPrefix(clusterId, topic)}}""");
 
-    private PartText? _key;
-    private PartText? _value;
+    private PartText? _cachedKeyPrefix;
+    private PartText? _cachedValuePrefix;
 
     public string Topic => topic;
 
     /// <summary>Writes the result of a record as a line of its own.</summary>
     public void Write(in SentRecord record, RecordPosition position, IBufferWriter<byte> destination)
     {
-        destination.Write(_beginning);
-        WriteRest(record, position, "}\r\n"u8, destination);
+        destination.Write(_successPrefix);
+        WriteRecordFields(record, position, "}\r\n"u8, destination);
     }
 
     /// <summary>The response for a record of a batch.</summary>
     public void WriteInBatch(string id, in SentRecord record, RecordPosition position, IBufferWriter<byte> destination)
     {
-        destination.Write(Encoding.UTF8.GetBytes($$"""{"id":{{Quote(id)}},{{Place(clusterId, topic)}}"""));
-        WriteRest(record, position, "}"u8, destination);
+        destination.Write(Encoding.UTF8.GetBytes($$"""{"id":{{QuoteJsonString(id)}},{{FormatTopicPrefix(clusterId, topic)}}"""));
+        WriteRecordFields(record, position, "}"u8, destination);
     }
 
     /// <param name="id">The id of a record in a batch; otherwise null.</param>
@@ -55,16 +55,16 @@ internal sealed class ResponseText(string clusterId, string topic)
         json.WriteEndObject();
     }
 
-    private static string Place(string clusterId, string topic) =>
-        $"\"cluster_id\":{Quote(clusterId)},\"topic_name\":{Quote(topic)},\"partition_id\":";
+    private static string FormatTopicPrefix(string clusterId, string topic) =>
+        $"\"cluster_id\":{QuoteJsonString(clusterId)},\"topic_name\":{QuoteJsonString(topic)},\"partition_id\":";
 
-    private static string Quote(string text) => $"\"{JavaScriptEncoder.UnsafeRelaxedJsonEscaping.Encode(text)}\"";
+    private static string QuoteJsonString(string text) => $"\"{JavaScriptEncoder.UnsafeRelaxedJsonEscaping.Encode(text)}\"";
 
-    private void WriteRest(in SentRecord record, RecordPosition position, ReadOnlySpan<byte> suffix, IBufferWriter<byte> destination)
+    private void WriteRecordFields(in SentRecord record, RecordPosition position, ReadOnlySpan<byte> suffix, IBufferWriter<byte> destination)
     {
         // Write into one span, because this runs for every record.
-        var key = TextOf("key", record.Key, ref _key);
-        var value = TextOf("value", record.Value, ref _value);
+        var key = GetPartPrefix("key", record.Key, ref _cachedKeyPrefix);
+        var value = GetPartPrefix("value", record.Value, ref _cachedValuePrefix);
         var span = destination.GetSpan(MaxFixedBytes + key.Length + value.Length);
         var length = 0;
         Append(span, ref length, position.Partition);
@@ -80,7 +80,7 @@ internal sealed class ResponseText(string clusterId, string topic)
     }
 
     /// <summary>The JSON that describes a key or value. It is cached while the format and schema stay the same.</summary>
-    private static ReadOnlySpan<byte> TextOf(string name, SentPart part, ref PartText? cached)
+    private static ReadOnlySpan<byte> GetPartPrefix(string name, SentPart part, ref PartText? cached)
     {
         if (part.Writer is null)
         {
@@ -106,7 +106,7 @@ internal sealed class ResponseText(string clusterId, string topic)
         }
 
         var versionField = schema.Version is { } version ? $",\"schema_version\":{version}" : "";
-        return $",\"subject\":{Quote(schema.Subject ?? "")},\"schema_id\":{schema.Id}{versionField}";
+        return $",\"subject\":{QuoteJsonString(schema.Subject ?? "")},\"schema_id\":{schema.Id}{versionField}";
     }
 
     private static void AppendPart(Span<byte> span, ref int length, ReadOnlySpan<byte> text, SentPart part)

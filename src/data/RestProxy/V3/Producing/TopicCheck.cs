@@ -7,12 +7,12 @@ internal sealed class TopicCheck
 {
     private const int MaxKnownTopics = 10_000;
 
-    private readonly BoundedCache<string, bool> _known = new(MaxKnownTopics);
+    private readonly BoundedCache<string, bool> _knownTopics = new(MaxKnownTopics);
 
     /// <exception cref="ClientException">The cluster responds with an error other than "unknown topic".</exception>
     public async ValueTask<bool> ExistsAsync(AdminClient admin, Producer producer, string topic, CancellationToken cancellation)
     {
-        if (_known.TryGet(topic, out _) && TopicCreation.IsKnown(producer, topic))
+        if (_knownTopics.TryGet(topic, out _) && TopicCreation.IsKnown(producer, topic))
         {
             return true;
         }
@@ -28,7 +28,7 @@ internal sealed class TopicCheck
             return false;
         }
 
-        _known.Add(topic, true, cost: 1);
+        _knownTopics.Add(topic, true, cost: 1);
         return true;
     }
 }

@@ -16,7 +16,7 @@ internal sealed record AclData(
 
     public static AclData Of(Place cluster, string clusterId, AclRule rule) => new(
         Name,
-        new Metadata(UrlOf(cluster, rule), null),
+        new Metadata(BuildUrl(cluster, rule), null),
         clusterId,
         Names.Of(rule.ResourceType),
         rule.ResourceName,
@@ -27,7 +27,7 @@ internal sealed record AclData(
         Names.Of(rule.Permission));
 
     /// <summary>A query that finds this rule alone.</summary>
-    public static string UrlOf(Place cluster, AclRule rule) =>
+    public static string BuildUrl(Place cluster, AclRule rule) =>
         $"{cluster.Url}/acls?resource_type={Names.Of(rule.ResourceType)}"
             + $"&resource_name={Uri.EscapeDataString(rule.ResourceName)}"
             + $"&pattern_type={Names.Of(rule.Pattern)}"

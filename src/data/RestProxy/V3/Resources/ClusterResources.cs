@@ -18,13 +18,13 @@ internal sealed record ClusterData(
         Name,
         cluster.Metadata,
         description.Id ?? "",
-        description.Controller is { } controller ? cluster.One("brokers", "broker", controller).Link : null,
-        cluster.Part("acls").Link,
-        cluster.Part("brokers").Link,
-        cluster.Part("broker-configs").Link,
-        cluster.Part("consumer-groups").Link,
-        cluster.Part("topics").Link,
-        cluster.Part("topics/-/partitions/-/reassignment").Link);
+        description.Controller is { } controller ? cluster.AppendItem("brokers", "broker", controller).Link : null,
+        cluster.AppendPath("acls").Link,
+        cluster.AppendPath("brokers").Link,
+        cluster.AppendPath("broker-configs").Link,
+        cluster.AppendPath("consumer-groups").Link,
+        cluster.AppendPath("topics").Link,
+        cluster.AppendPath("topics/-/partitions/-/reassignment").Link);
 }
 
 internal sealed record BrokerData(
@@ -34,9 +34,9 @@ internal sealed record BrokerData(
 
     public static BrokerData Of(Place cluster, string clusterId, BrokerDescription broker)
     {
-        var place = cluster.One("brokers", "broker", broker.Id);
+        var place = cluster.AppendItem("brokers", "broker", broker.Id);
         return new BrokerData(
-            Name, place.Metadata, clusterId, broker.Id, broker.Host, broker.Port, broker.Rack, place.Part("configs").Link,
-            place.Part("partition-replicas").Link);
+            Name, place.Metadata, clusterId, broker.Id, broker.Host, broker.Port, broker.Rack, place.AppendPath("configs").Link,
+            place.AppendPath("partition-replicas").Link);
     }
 }

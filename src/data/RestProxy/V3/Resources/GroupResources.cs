@@ -21,7 +21,7 @@ internal sealed record ConsumerGroupData(
 
     public static ConsumerGroupData Of(Place cluster, string clusterId, GroupDescription group)
     {
-        var place = PlaceOf(cluster, group.Id);
+        var place = GetPlace(cluster, group.Id);
         return new ConsumerGroupData(
             Name,
             place.Metadata,
@@ -29,15 +29,15 @@ internal sealed record ConsumerGroupData(
             group.Id,
             group.ProtocolType.Length == 0,
             group.Assignor,
-            Names.OfText(group.State),
-            Names.OfText(group.Type),
+            Names.ToUpperSnakeCase(group.State),
+            Names.ToUpperSnakeCase(group.Type),
             IsMixedConsumerGroup: false,
-            cluster.One("brokers", "broker", group.Coordinator).Link,
-            place.Part("consumers").Link,
-            place.Part("lag-summary").Link);
+            cluster.AppendItem("brokers", "broker", group.Coordinator).Link,
+            place.AppendPath("consumers").Link,
+            place.AppendPath("lag-summary").Link);
     }
 
-    public static Place PlaceOf(Place cluster, string group) => cluster.One("consumer-groups", "consumer-group", group);
+    public static Place GetPlace(Place cluster, string group) => cluster.AppendItem("consumer-groups", "consumer-group", group);
 }
 
 internal sealed record ConsumerData(
@@ -54,9 +54,9 @@ internal sealed record ConsumerData(
 
     public static ConsumerData Of(Place group, string clusterId, string groupId, MemberDescription member)
     {
-        var place = group.One("consumers", "consumer", member.Id);
+        var place = group.AppendItem("consumers", "consumer", member.Id);
         return new ConsumerData(
-            Name, place.Metadata, clusterId, groupId, member.Id, member.InstanceId, member.ClientId, place.Part("assignments").Link);
+            Name, place.Metadata, clusterId, groupId, member.Id, member.InstanceId, member.ClientId, place.AppendPath("assignments").Link);
     }
 }
 
@@ -68,19 +68,19 @@ internal sealed record ConsumerAssignmentData(
 
     public static ConsumerAssignmentData Of(Place cluster, string clusterId, string groupId, MemberDescription member, TopicPartition partition)
     {
-        var group = ConsumerGroupData.PlaceOf(cluster, groupId);
+        var group = ConsumerGroupData.GetPlace(cluster, groupId);
         return new ConsumerAssignmentData(
             Name,
-            group.One("consumers", "consumer", member.Id)
-                .One("assignments", "assignment", partition.Topic)
-                .One("partitions", "partition", partition.Partition).Metadata,
+            group.AppendItem("consumers", "consumer", member.Id)
+                .AppendItem("assignments", "assignment", partition.Topic)
+                .AppendItem("partitions", "partition", partition.Partition).Metadata,
             clusterId,
             groupId,
             member.Id,
             partition.Topic,
             partition.Partition,
-            cluster.One("topics", "topic", partition.Topic).One("partitions", "partition", partition.Partition).Link,
-            ConsumerLagData.PlaceOf(group, partition).Link);
+            cluster.AppendItem("topics", "topic", partition.Topic).AppendItem("partitions", "partition", partition.Partition).Link,
+            ConsumerLagData.GetPlace(group, partition).Link);
     }
 }
 
@@ -101,8 +101,8 @@ internal sealed record ConsumerLagData(
 {
     public const string Name = "KafkaConsumerLag";
 
-    public static Place PlaceOf(Place group, TopicPartition partition) =>
-        group.One("lags", "lag", partition.Topic).One("partitions", "partition", partition.Partition);
+    public static Place GetPlace(Place group, TopicPartition partition) =>
+        group.AppendItem("lags", "lag", partition.Topic).AppendItem("partitions", "partition", partition.Partition);
 }
 
 internal sealed record ConsumerGroupLagSummaryData(

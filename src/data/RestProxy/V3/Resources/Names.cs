@@ -20,10 +20,10 @@ internal static class Names
 
     /// <summary>A name such as <c>DescribeConfigs</c> as <c>DESCRIBE_CONFIGS</c>.</summary>
     public static string Of<T>(T value)
-        where T : struct, Enum => OfText($"{value}");
+        where T : struct, Enum => ToUpperSnakeCase($"{value}");
 
     /// <summary>Like <see cref="Of{T}(T)"/>, for names that brokers send, such as <c>PreparingRebalance</c>.</summary>
-    public static string OfText(string name) => JsonNamingPolicy.SnakeCaseUpper.ConvertName(name);
+    public static string ToUpperSnakeCase(string name) => JsonNamingPolicy.SnakeCaseUpper.ConvertName(name);
 
     /// <summary>Reads what <see cref="Of{T}(T)"/> writes, ignoring case.</summary>
     public static bool TryParse<T>(string name, out T value)

@@ -9,16 +9,16 @@ internal sealed record PartitionData(
 
     public static PartitionData Of(Place topic, string clusterId, string topicName, PartitionDescription partition)
     {
-        var place = topic.One("partitions", "partition", partition.Partition);
+        var place = topic.AppendItem("partitions", "partition", partition.Partition);
         return new PartitionData(
             Name,
             place.Metadata,
             clusterId,
             topicName,
             partition.Partition,
-            partition.Leader is { } leader ? place.One("replicas", "replica", leader).Link : null,
-            place.Part("replicas").Link,
-            place.Part("reassignment").Link);
+            partition.Leader is { } leader ? place.AppendItem("replicas", "replica", leader).Link : null,
+            place.AppendPath("replicas").Link,
+            place.AppendPath("reassignment").Link);
     }
 }
 
@@ -32,14 +32,14 @@ internal sealed record ReplicaData(
 
     public static ReplicaData Of(Place cluster, string clusterId, string topicName, PartitionDescription partition, int broker) => new(
         Name,
-        cluster.One("topics", "topic", topicName).One("partitions", "partition", partition.Partition).One("replicas", "replica", broker).Metadata,
+        cluster.AppendItem("topics", "topic", topicName).AppendItem("partitions", "partition", partition.Partition).AppendItem("replicas", "replica", broker).Metadata,
         clusterId,
         topicName,
         partition.Partition,
         broker,
         partition.Leader == broker,
         partition.InSyncReplicas.Contains(broker),
-        cluster.One("brokers", "broker", broker).Link);
+        cluster.AppendItem("brokers", "broker", broker).Link);
 }
 
 internal sealed record ReassignmentData(
@@ -56,15 +56,15 @@ internal sealed record ReassignmentData(
 
     public static ReassignmentData Of(Place cluster, string clusterId, TopicPartition partition, Reassignment reassignment)
     {
-        var place = cluster.One("topics", "topic", partition.Topic).One("partitions", "partition", partition.Partition);
+        var place = cluster.AppendItem("topics", "topic", partition.Topic).AppendItem("partitions", "partition", partition.Partition);
         return new ReassignmentData(
             Name,
-            place.Part("reassignment").Metadata,
+            place.AppendPath("reassignment").Metadata,
             clusterId,
             partition.Topic,
             partition.Partition,
             reassignment.Adding,
             reassignment.Removing,
-            place.Part("replicas").Link);
+            place.AppendPath("replicas").Link);
     }
 }

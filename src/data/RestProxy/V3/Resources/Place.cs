@@ -15,7 +15,7 @@ internal readonly record struct Place(string Url, string Name)
     /// <summary>An item of a collection, such as a topic: <c>.../topics/orders</c>.</summary>
     /// <param name="collection">The collection's segment of the URL path, such as <c>topics</c>; null if this place is the collection.</param>
     /// <param name="kind">The item's kind in the resource name, such as <c>topic</c>.</param>
-    public Place One(string? collection, string kind, object id)
+    public Place AppendItem(string? collection, string kind, object id)
     {
         var collectionPath = collection is null ? "" : $"/{collection}";
         var escapedId = Uri.EscapeDataString($"{id}");
@@ -23,5 +23,5 @@ internal readonly record struct Place(string Url, string Name)
     }
 
     /// <summary>A single sub-resource or a collection: <c>.../topics</c>.</summary>
-    public Place Part(string path) => new($"{Url}/{path}", $"{Name}/{path}");
+    public Place AppendPath(string path) => new($"{Url}/{path}", $"{Name}/{path}");
 }

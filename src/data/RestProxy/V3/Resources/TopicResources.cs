@@ -32,7 +32,7 @@ internal sealed record TopicData(
         int partitions,
         IReadOnlyList<string>? authorizedOperations = null)
     {
-        var place = cluster.One("topics", "topic", name);
+        var place = cluster.AppendItem("topics", "topic", name);
         return new TopicData(
             Name,
             place.Metadata,
@@ -41,9 +41,9 @@ internal sealed record TopicData(
             isInternal,
             replicationFactor,
             partitions,
-            place.Part("partitions").Link,
-            place.Part("configs").Link,
-            place.Part("partitions/-/reassignment").Link,
+            place.AppendPath("partitions").Link,
+            place.AppendPath("configs").Link,
+            place.AppendPath("partitions/-/reassignment").Link,
             authorizedOperations ?? []);
     }
 }

@@ -11,9 +11,9 @@ namespace Milena.Schemas;
 internal static class AvroBranches
 {
     /// <summary>Limits the branches that are tried, because each branch is tried for each value.</summary>
-    private const int MaxTried = 100;
+    private const int MaxBranchesTried = 100;
 
-    public static bool TryGetNamed(AvroType union, JsonElement json, out int branch, out JsonElement value)
+    public static bool TryGetNamedBranch(AvroType union, JsonElement json, out int branch, out JsonElement value)
     {
         branch = -1;
         value = json;
@@ -24,7 +24,7 @@ internal static class AvroBranches
         else if (json.ValueKind == JsonValueKind.Object && json.GetPropertyCount() == 1)
         {
             var member = json.EnumerateObject().First();
-            branch = union.FindBranch(JsonValues.NameOf(member));
+            branch = union.FindBranch(JsonValues.GetMemberName(member));
             value = member.Value;
         }
 
@@ -32,9 +32,9 @@ internal static class AvroBranches
     }
 
     /// <exception cref="FormatException">No branch can hold the value, or several can.</exception>
-    public static int FindOnly(AvroType union, JsonElement json, bool isPlain)
+    public static int FindOnlyMatchingBranch(AvroType union, JsonElement json, bool isPlain)
     {
-        var branchCount = union.Parts.Count > MaxTried ? 0 : union.Parts.Count;
+        var branchCount = union.Parts.Count > MaxBranchesTried ? 0 : union.Parts.Count;
         var branches = Enumerable.Range(0, branchCount);
         var matches = branches.Where(i => CanHold(union.Parts[i], json, isPlain)).ToList();
         if (matches.Count == 0 && isPlain)
@@ -51,12 +51,12 @@ internal static class AvroBranches
         // A number is a decimal only where no other branch takes it.
         if (matches.Count == 0 && !isPlain && json.ValueKind == JsonValueKind.Number)
         {
-            return FindOnly(union, json, isPlain: true);
+            return FindOnlyMatchingBranch(union, json, isPlain: true);
         }
 
         if (matches.Count == 0)
         {
-            var allNames = string.Join(", ", union.Parts.Take(MaxTried).Select(branch => branch.BranchName));
+            var allNames = string.Join(", ", union.Parts.Take(MaxBranchesTried).Select(branch => branch.BranchName));
             throw new FormatException($"{JsonValues.Describe(json)} is no value of the union of {allNames}.");
         }
 
@@ -68,7 +68,7 @@ internal static class AvroBranches
 
     /// <summary>Whether a record or map branch of the union can hold the object as it is.</summary>
     public static bool HasObjectFor(AvroType union, JsonElement json) =>
-        json.ValueKind == JsonValueKind.Object && union.Parts.Take(MaxTried).Any(branch => CanHold(branch, json, isPlain: true));
+        json.ValueKind == JsonValueKind.Object && union.Parts.Take(MaxBranchesTried).Any(branch => CanHold(branch, json, isPlain: true));
 
     /// <returns>False unless the type is int or long, and the value an integer in its range.</returns>
     public static bool TryGetInteger(AvroType type, JsonElement json, out long number)
@@ -87,7 +87,7 @@ internal static class AvroBranches
     }
 
     /// <summary>Whether the value is a string for a date or time type, as in plain JSON.</summary>
-    public static bool IsTime(AvroType type, JsonElement json) => json.ValueKind == JsonValueKind.String && AvroLogicalText.UnitOf(type) != 0;
+    public static bool IsTime(AvroType type, JsonElement json) => json.ValueKind == JsonValueKind.String && AvroLogicalText.GetNanosecondsPerUnit(type) != 0;
 
     /// <exception cref="FormatException">A decimal has more digits after the point than its type allows.</exception>
     public static bool TryGetBytes(AvroType type, JsonElement json, bool isPlain, [NotNullWhen(true)] out byte[]? bytes)
@@ -107,7 +107,7 @@ internal static class AvroBranches
         return json.ValueKind == JsonValueKind.String && json.TryGetBytesFromBase64(out bytes);
     }
 
-    private static bool IsDecimal(AvroType type, JsonElement json) => json.ValueKind == JsonValueKind.Number && AvroLogicalText.ScaleOf(type) != null;
+    private static bool IsDecimal(AvroType type, JsonElement json) => json.ValueKind == JsonValueKind.Number && AvroLogicalText.GetDecimalScale(type) != null;
 
     /// <summary>
     /// Checks only the value itself and the names of its members. Member values are not checked, so that the work does not multiply with each level.
@@ -126,19 +126,19 @@ internal static class AvroBranches
         (AvroKind.Bytes, JsonValueKind.String) => TryGetBytes(type, json, isPlain, out _),
         (AvroKind.Fixed, JsonValueKind.String) =>
             TryGetBytes(type, json, isPlain, out var bytes) && bytes.Length == type.Size,
-        (AvroKind.Enum, JsonValueKind.String) => type.HasSymbol(JsonValues.TextOf(json)),
+        (AvroKind.Enum, JsonValueKind.String) => type.HasSymbol(JsonValues.GetString(json)),
         (AvroKind.Array, JsonValueKind.Array) => true,
         (AvroKind.Map, JsonValueKind.Object) => true,
-        (AvroKind.Record, JsonValueKind.Object) => HasMembers(type, json),
+        (AvroKind.Record, JsonValueKind.Object) => HasMatchingFields(type, json),
         _ => false,
     };
 
-    private static bool HasMembers(AvroType record, JsonElement json)
+    private static bool HasMatchingFields(AvroType record, JsonElement json)
     {
         var requiredFieldsPresent = 0;
         foreach (var member in json.EnumerateObject())
         {
-            if (!record.FieldsByName.TryGetValue(JsonValues.NameOf(member), out var field))
+            if (!record.FieldsByName.TryGetValue(JsonValues.GetMemberName(member), out var field))
             {
                 return false;
             }

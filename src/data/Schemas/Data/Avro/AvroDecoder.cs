@@ -19,27 +19,27 @@ internal ref struct AvroDecoder(ReadOnlySpan<byte> data)
     private const int LastVarintShift = 63;
 
     private readonly ReadOnlySpan<byte> _data = data;
-    private int _at;
-    private int _nulls;
+    private int _position;
+    private int _zeroLengthValues;
 
-    public readonly int Remaining => _data.Length - _at;
+    public readonly int Remaining => _data.Length - _position;
 
     /// <summary>Reads no bytes, but counts a zero-length value. Call it also for records without fields and for fixeds of size 0.</summary>
     public bool TryReadNull()
     {
-        _nulls++;
-        return _nulls <= MaxNulls;
+        _zeroLengthValues++;
+        return _zeroLengthValues <= MaxNulls;
     }
 
     public bool TryReadBoolean(out bool value)
     {
-        if (_at >= _data.Length)
+        if (_position >= _data.Length)
         {
             value = false;
             return false;
         }
 
-        var encoded = _data[_at++];
+        var encoded = _data[_position++];
         value = encoded == 1;
         return encoded <= 1;
     }
@@ -48,9 +48,9 @@ internal ref struct AvroDecoder(ReadOnlySpan<byte> data)
     public bool TryReadLong(out long value)
     {
         ulong zigzag = 0;
-        for (var shift = 0; shift <= LastVarintShift && _at < _data.Length; shift += 7)
+        for (var shift = 0; shift <= LastVarintShift && _position < _data.Length; shift += 7)
         {
-            var next = _data[_at++];
+            var next = _data[_position++];
             zigzag |= (ulong)(next & 0x7F) << shift;
             if (next < 0x80)
             {
@@ -79,8 +79,8 @@ internal ref struct AvroDecoder(ReadOnlySpan<byte> data)
             return false;
         }
 
-        value = _data.Slice(_at, (int)length);
-        _at += (int)length;
+        value = _data.Slice(_position, (int)length);
+        _position += (int)length;
         return true;
     }
 
@@ -102,7 +102,7 @@ internal ref struct AvroDecoder(ReadOnlySpan<byte> data)
     public bool TryReadBranch(int count, out int index)
     {
         // A null in a union takes the byte of its branch index, so it does not count against the limit.
-        _nulls--;
+        _zeroLengthValues--;
         return TryReadSymbol(count, out index);
     }
 
@@ -133,23 +133,23 @@ internal ref struct AvroDecoder(ReadOnlySpan<byte> data)
         return true;
     }
 
-    public void ReadNull() => Check(TryReadNull(), TooManyNulls);
+    public void ReadNull() => ThrowIfNotRead(TryReadNull(), TooManyNulls);
 
     public bool ReadBoolean()
     {
-        Check(TryReadBoolean(out var value), "The data has no boolean here.");
+        ThrowIfNotRead(TryReadBoolean(out var value), "The data has no boolean here.");
         return value;
     }
 
     public int ReadInt()
     {
-        Check(TryReadInt(out var value), "The data has no int here.");
+        ThrowIfNotRead(TryReadInt(out var value), "The data has no int here.");
         return value;
     }
 
     public long ReadLong()
     {
-        Check(TryReadLong(out var value), "The data has no long here.");
+        ThrowIfNotRead(TryReadLong(out var value), "The data has no long here.");
         return value;
     }
 
@@ -159,47 +159,47 @@ internal ref struct AvroDecoder(ReadOnlySpan<byte> data)
 
     public ReadOnlySpan<byte> ReadFixed(int length)
     {
-        Check(TryReadFixed(length, out var value), "The data ends within a value.");
+        ThrowIfNotRead(TryReadFixed(length, out var value), "The data ends within a value.");
         return value;
     }
 
     public ReadOnlySpan<byte> ReadBytes()
     {
-        Check(TryReadBytes(out var value), "The data has no bytes here whose length fits.");
+        ThrowIfNotRead(TryReadBytes(out var value), "The data has no bytes here whose length fits.");
         return value;
     }
 
     /// <inheritdoc cref="TryReadString"/>
     public ReadOnlySpan<byte> ReadString()
     {
-        Check(TryReadString(out var value), "The data has no string in UTF-8 here.");
+        ThrowIfNotRead(TryReadString(out var value), "The data has no string in UTF-8 here.");
         return value;
     }
 
     /// <inheritdoc cref="TryReadSymbol"/>
     public int ReadSymbol(int count)
     {
-        Check(TryReadSymbol(count, out var index), "The data has an index here that no symbol has.");
+        ThrowIfNotRead(TryReadSymbol(count, out var index), "The data has an index here that no symbol has.");
         return index;
     }
 
     /// <inheritdoc cref="TryReadBranch"/>
     public int ReadBranch(int count)
     {
-        Check(TryReadBranch(count, out var index), "The data has an index here that no branch of the union has.");
+        ThrowIfNotRead(TryReadBranch(count, out var index), "The data has an index here that no branch of the union has.");
         return index;
     }
 
     /// <inheritdoc cref="TryReadBlock"/>
     public int ReadBlock()
     {
-        Check(TryReadBlock(out var count), "The data has no number of items here that fits.");
+        ThrowIfNotRead(TryReadBlock(out var count), "The data has no number of items here that fits.");
         return count;
     }
 
     private bool TrySkipBlockSize() => TryReadLong(out var size) && size >= 0 && size <= Remaining;
 
-    private static void Check(bool isRead, string problem)
+    private static void ThrowIfNotRead(bool isRead, string problem)
     {
         if (!isRead)
         {

@@ -13,9 +13,9 @@ internal ref struct AvroDefaultWriter(IBufferWriter<byte> destination)
     /// <summary>Limits the result: a record's missing members take their own defaults, so a short text can expand to much data.</summary>
     private const int MaxBytes = 1024 * 1024;
 
-    private readonly AvroDefaults _rules = new();
-    private AvroEncoder _to = new(destination);
-    private int _bytes;
+    private readonly AvroDefaults _validator = new();
+    private AvroEncoder _encoder = new(destination);
+    private int _nestedDefaultBytes;
 
     /// <exception cref="FormatException">The field has no default, or the default does not fit its type.</exception>
     public static byte[] Write(AvroField field)
@@ -35,7 +35,7 @@ internal ref struct AvroDefaultWriter(IBufferWriter<byte> destination)
         var writer = new AvroDefaultWriter(data);
         try
         {
-            if (!writer._rules.Fits(field.Type, field.Default))
+            if (!writer._validator.IsValidDefault(field.Type, field.Default))
             {
                 throw new FormatException($"The default of the field '{field.Name}' is not of its type, {field.Type.BranchName}.");
             }
@@ -47,7 +47,7 @@ internal ref struct AvroDefaultWriter(IBufferWriter<byte> destination)
             throw new FormatException(exception.Message, exception);
         }
 
-        writer._to.Flush();
+        writer._encoder.Flush();
         return data.WrittenSpan.ToArray();
     }
 
@@ -58,37 +58,37 @@ internal ref struct AvroDefaultWriter(IBufferWriter<byte> destination)
             case AvroKind.Null:
                 break;
             case AvroKind.Boolean:
-                _to.WriteBoolean(value.IsTrue);
+                _encoder.WriteBoolean(value.IsTrue);
                 break;
             case AvroKind.Int or AvroKind.Long:
-                _to.WriteLong(long.Parse(value.Text, CultureInfo.InvariantCulture));
+                _encoder.WriteLong(long.Parse(value.Text, CultureInfo.InvariantCulture));
                 break;
             case AvroKind.Float:
-                _to.WriteFloat(float.Parse(value.Text, CultureInfo.InvariantCulture));
+                _encoder.WriteFloat(float.Parse(value.Text, CultureInfo.InvariantCulture));
                 break;
             case AvroKind.Double:
-                _to.WriteDouble(double.Parse(value.Text, CultureInfo.InvariantCulture));
+                _encoder.WriteDouble(double.Parse(value.Text, CultureInfo.InvariantCulture));
                 break;
             case AvroKind.String:
-                _to.WriteString(value.Text);
+                _encoder.WriteString(value.Text);
                 break;
             case AvroKind.Bytes:
-                _to.WriteBytes(Encoding.Latin1.GetBytes(value.Text));
+                _encoder.WriteBytes(Encoding.Latin1.GetBytes(value.Text));
                 break;
             case AvroKind.Fixed:
-                _to.WriteFixed(Encoding.Latin1.GetBytes(value.Text));
+                _encoder.WriteFixed(Encoding.Latin1.GetBytes(value.Text));
                 break;
             case AvroKind.Enum:
-                _to.WriteLong(type.FindSymbol(value.Text));
+                _encoder.WriteLong(type.FindSymbol(value.Text));
                 break;
             case AvroKind.Union:
                 var branch = 0;
-                while (!_rules.Fits(type.Parts[branch], value))
+                while (!_validator.IsValidDefault(type.Parts[branch], value))
                 {
                     branch++;
                 }
 
-                _to.WriteBranch(branch);
+                _encoder.WriteBranch(branch);
                 Write(type.Parts[branch], value);
                 break;
             case AvroKind.Record:
@@ -110,19 +110,19 @@ internal ref struct AvroDefaultWriter(IBufferWriter<byte> destination)
                 continue;
             }
 
-            _bytes += field.DefaultData.Length;
-            if (_bytes > MaxBytes)
+            _nestedDefaultBytes += field.DefaultData.Length;
+            if (_nestedDefaultBytes > MaxBytes)
             {
                 throw new FormatException($"The defaults of '{record.BranchName}' have more than {MaxBytes} bytes.");
             }
 
-            _to.WriteFixed(field.DefaultData);
+            _encoder.WriteFixed(field.DefaultData);
         }
     }
 
     private void WriteItems(AvroType type, JsonData value)
     {
-        _to.BeginItems(value.Items.Count + value.Members.Count);
+        _encoder.BeginItems(value.Items.Count + value.Members.Count);
         foreach (var item in value.Items)
         {
             Write(type.Parts[0], item);
@@ -130,10 +130,10 @@ internal ref struct AvroDefaultWriter(IBufferWriter<byte> destination)
 
         foreach (var (key, item) in value.Members)
         {
-            _to.WriteString(key);
+            _encoder.WriteString(key);
             Write(type.Parts[0], item);
         }
 
-        _to.EndItems();
+        _encoder.EndItems();
     }
 }

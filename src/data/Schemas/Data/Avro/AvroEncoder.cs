@@ -13,24 +13,24 @@ internal ref struct AvroEncoder(IBufferWriter<byte> destination)
     private const int MaxVarintBytes = 10;
 
     private readonly IBufferWriter<byte> _destination = destination;
-    private Span<byte> _piece;
-    private int _used;
-    private int _nulls;
+    private Span<byte> _buffer;
+    private int _bufferedBytes;
+    private int _zeroLengthValues;
 
     /// <summary>Appends what was written since the last call.</summary>
     public void Flush()
     {
-        _destination.Advance(_used);
-        _piece = [];
-        _used = 0;
+        _destination.Advance(_bufferedBytes);
+        _buffer = [];
+        _bufferedBytes = 0;
     }
 
     /// <summary>Writes nothing, but counts a zero-length value. Call it also for records without fields and for fixeds of size 0.</summary>
     /// <exception cref="FormatException">There are more zero-length values than a reader accepts.</exception>
     public void WriteNull()
     {
-        _nulls++;
-        if (_nulls > AvroDecoder.MaxNulls)
+        _zeroLengthValues++;
+        if (_zeroLengthValues > AvroDecoder.MaxNulls)
         {
             throw new FormatException(AvroDecoder.TooManyNulls);
         }
@@ -38,15 +38,15 @@ internal ref struct AvroEncoder(IBufferWriter<byte> destination)
 
     public void WriteBoolean(bool value)
     {
-        Reserve(1)[0] = value ? (byte)1 : (byte)0;
-        _used++;
+        ReserveBytes(1)[0] = value ? (byte)1 : (byte)0;
+        _bufferedBytes++;
     }
 
     /// <summary>Writes an int or a long. Both are zigzag varints.</summary>
     public void WriteLong(long value)
     {
         var zigzag = (ulong)((value << 1) ^ (value >> 63));
-        var span = Reserve(MaxVarintBytes);
+        var span = ReserveBytes(MaxVarintBytes);
         var length = 0;
         for (; zigzag >= 0x80; zigzag >>= 7)
         {
@@ -54,19 +54,19 @@ internal ref struct AvroEncoder(IBufferWriter<byte> destination)
         }
 
         span[length++] = (byte)zigzag;
-        _used += length;
+        _bufferedBytes += length;
     }
 
     public void WriteFloat(float value)
     {
-        BinaryPrimitives.WriteSingleLittleEndian(Reserve(sizeof(float)), value);
-        _used += sizeof(float);
+        BinaryPrimitives.WriteSingleLittleEndian(ReserveBytes(sizeof(float)), value);
+        _bufferedBytes += sizeof(float);
     }
 
     public void WriteDouble(double value)
     {
-        BinaryPrimitives.WriteDoubleLittleEndian(Reserve(sizeof(double)), value);
-        _used += sizeof(double);
+        BinaryPrimitives.WriteDoubleLittleEndian(ReserveBytes(sizeof(double)), value);
+        _bufferedBytes += sizeof(double);
     }
 
     /// <summary>Bytes, or a string in UTF-8.</summary>
@@ -80,15 +80,15 @@ internal ref struct AvroEncoder(IBufferWriter<byte> destination)
     {
         var length = Encoding.UTF8.GetByteCount(value);
         WriteLong(length);
-        Encoding.UTF8.GetBytes(value, Reserve(length));
-        _used += length;
+        Encoding.UTF8.GetBytes(value, ReserveBytes(length));
+        _bufferedBytes += length;
     }
 
     /// <summary>Writes bytes without a length prefix: a fixed, or data that is already encoded.</summary>
     public void WriteFixed(ReadOnlySpan<byte> value)
     {
-        value.CopyTo(Reserve(value.Length));
-        _used += value.Length;
+        value.CopyTo(ReserveBytes(value.Length));
+        _bufferedBytes += value.Length;
     }
 
     /// <summary>The branch of a union, whose value follows.</summary>
@@ -96,7 +96,7 @@ internal ref struct AvroEncoder(IBufferWriter<byte> destination)
     {
         WriteLong(index);
         // A null in a union takes the byte of its branch index, so it does not count against the limit.
-        _nulls--;
+        _zeroLengthValues--;
     }
 
     /// <summary>Starts a block of an array or map; a map's items are a string and a value.</summary>
@@ -111,14 +111,14 @@ internal ref struct AvroEncoder(IBufferWriter<byte> destination)
     /// <summary>Ends an array or map after its last block.</summary>
     public void EndItems() => WriteLong(0);
 
-    private Span<byte> Reserve(int length)
+    private Span<byte> ReserveBytes(int length)
     {
-        if (_piece.Length - _used < length)
+        if (_buffer.Length - _bufferedBytes < length)
         {
             Flush();
-            _piece = _destination.GetSpan(length);
+            _buffer = _destination.GetSpan(length);
         }
 
-        return _piece[_used..];
+        return _buffer[_bufferedBytes..];
     }
 }

@@ -25,53 +25,53 @@ internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJ
     private ref struct Value(IBufferWriter<byte> destination, DataPath path, bool isPlain)
     {
         /// <summary>Limits the bytes of defaults in one datum: short JSON with missing fields can expand to much data.</summary>
-        private const int MaxDefaults = 16 * 1024 * 1024;
+        private const int MaxDefaultBytes = 16 * 1024 * 1024;
 
-        private AvroEncoder _to = new(destination);
-        private int _defaults;
+        private AvroEncoder _encoder = new(destination);
+        private int _defaultBytes;
 
-        public void Flush() => _to.Flush();
+        public void Flush() => _encoder.Flush();
 
         public void Write(AvroType type, JsonElement json)
         {
             switch (type.Kind)
             {
                 case AvroKind.Null when json.ValueKind == JsonValueKind.Null:
-                    _to.WriteNull();
+                    _encoder.WriteNull();
                     break;
                 case AvroKind.Boolean when json.ValueKind is JsonValueKind.True or JsonValueKind.False:
-                    _to.WriteBoolean(json.ValueKind == JsonValueKind.True);
+                    _encoder.WriteBoolean(json.ValueKind == JsonValueKind.True);
                     break;
                 case AvroKind.Int or AvroKind.Long when AvroBranches.TryGetInteger(type, json, out var number):
-                    _to.WriteLong(number);
+                    _encoder.WriteLong(number);
                     break;
                 case AvroKind.Int or AvroKind.Long when isPlain && AvroBranches.IsTime(type, json):
-                    _to.WriteLong(AvroLogicalText.ParseNumber(type, JsonValues.TextOf(json)));
+                    _encoder.WriteLong(AvroLogicalText.ParseNumber(type, JsonValues.GetString(json)));
                     break;
                 case AvroKind.Float when JsonValues.TryGetSingle(json, out var number):
-                    _to.WriteFloat(number);
+                    _encoder.WriteFloat(number);
                     break;
                 case AvroKind.Double when JsonValues.TryGetDouble(json, out var number):
-                    _to.WriteDouble(number);
+                    _encoder.WriteDouble(number);
                     break;
                 case AvroKind.String when json.ValueKind == JsonValueKind.String:
-                    _to.WriteBytes(JsonValues.Utf8Of(json));
+                    _encoder.WriteBytes(JsonValues.GetUtf8(json));
                     break;
                 case AvroKind.Bytes when AvroBranches.TryGetBytes(type, json, isPlain, out var bytes):
                     RejectQuotedDecimal(type, json, bytes);
-                    _to.WriteBytes(bytes);
+                    _encoder.WriteBytes(bytes);
                     break;
                 case AvroKind.Fixed when AvroBranches.TryGetBytes(type, json, isPlain, out var bytes) && bytes.Length == type.Size:
                     RejectQuotedDecimal(type, json, bytes);
                     if (bytes.Length == 0)
                     {
-                        _to.WriteNull();
+                        _encoder.WriteNull();
                     }
 
-                    _to.WriteFixed(bytes);
+                    _encoder.WriteFixed(bytes);
                     break;
                 case AvroKind.Enum when json.ValueKind == JsonValueKind.String && TryFindSymbol(type, json, out var symbol):
-                    _to.WriteLong(symbol);
+                    _encoder.WriteLong(symbol);
                     break;
                 case AvroKind.Union:
                     WriteBranch(type, json);
@@ -92,7 +92,7 @@ internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJ
 
         private static bool TryFindSymbol(AvroType type, JsonElement json, out int index)
         {
-            index = type.FindSymbol(JsonValues.TextOf(json));
+            index = type.FindSymbol(JsonValues.GetString(json));
             return index >= 0;
         }
 
@@ -106,7 +106,7 @@ internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJ
 
         private void WriteBranch(AvroType union, JsonElement json)
         {
-            var namesBranch = AvroBranches.TryGetNamed(union, json, out var branch, out var value);
+            var namesBranch = AvroBranches.TryGetNamedBranch(union, json, out var branch, out var value);
             if (namesBranch && isPlain)
             {
                 // Plain JSON names a branch only if the value alone is ambiguous.
@@ -119,12 +119,12 @@ internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJ
             }
             else
             {
-                branch = AvroBranches.FindOnly(union, json, isPlain);
+                branch = AvroBranches.FindOnlyMatchingBranch(union, json, isPlain);
                 value = json;
-                path.EnterUnseen();
+                path.EnterHiddenLevel();
             }
 
-            _to.WriteBranch(branch);
+            _encoder.WriteBranch(branch);
             Write(union.Parts[branch], value);
             path.Leave();
         }
@@ -133,15 +133,15 @@ internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJ
         {
             if (record.Fields.Count == 0)
             {
-                _to.WriteNull();
+                _encoder.WriteNull();
             }
 
-            using var members = JsonMembers.Order(json, record.BranchName, record.FindField);
+            using var members = JsonMembers.SortByField(json, record.BranchName, record.FindField);
             var nextMember = 0;
             foreach (var field in record.Fields)
             {
                 path.Enter(field.Name);
-                if (members.PositionOf(nextMember) == field.Position)
+                if (members.GetFieldPosition(nextMember) == field.Position)
                 {
                     Write(field.Type, members[nextMember]);
                     nextMember++;
@@ -158,18 +158,18 @@ internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJ
         private void WriteDefault(AvroField field)
         {
             var data = field.DefaultData;
-            _defaults += data.Length;
-            if (_defaults > MaxDefaults)
+            _defaultBytes += data.Length;
+            if (_defaultBytes > MaxDefaultBytes)
             {
-                throw new FormatException($"The defaults of missing fields have more than {MaxDefaults} bytes.");
+                throw new FormatException($"The defaults of missing fields have more than {MaxDefaultBytes} bytes.");
             }
 
-            _to.WriteFixed(data);
+            _encoder.WriteFixed(data);
         }
 
         private void WriteArray(AvroType item, JsonElement json)
         {
-            _to.BeginItems(json.GetArrayLength());
+            _encoder.BeginItems(json.GetArrayLength());
             var index = 0;
             foreach (var value in json.EnumerateArray())
             {
@@ -178,22 +178,22 @@ internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJ
                 path.Leave();
             }
 
-            _to.EndItems();
+            _encoder.EndItems();
         }
 
         private void WriteMap(AvroType type, JsonElement json)
         {
-            _to.BeginItems(json.GetPropertyCount());
+            _encoder.BeginItems(json.GetPropertyCount());
             foreach (var member in json.EnumerateObject())
             {
-                var key = JsonValues.NameOf(member);
+                var key = JsonValues.GetMemberName(member);
                 path.Enter(key);
-                _to.WriteString(key);
+                _encoder.WriteString(key);
                 Write(type, member.Value);
                 path.Leave();
             }
 
-            _to.EndItems();
+            _encoder.EndItems();
         }
     }
 }

@@ -30,7 +30,7 @@ internal class AvroJsonReader(AvroReadPlan reading, bool isPlain = false) : IJso
 
     private ref struct Value(ReadOnlySpan<byte> data, Utf8JsonWriter json, DataPath path, bool isPlain)
     {
-        private readonly long _limit = JsonValues.LimitOf(json);
+        private readonly long _outputLimit = JsonValues.GetOutputLimit(json);
         private AvroDecoder _data = new(data);
 
         public readonly int Remaining => _data.Remaining;
@@ -95,7 +95,7 @@ internal class AvroJsonReader(AvroReadPlan reading, bool isPlain = false) : IJso
                 return;
             }
 
-            path.EnterUnseen();
+            path.EnterHiddenLevel();
             json.WriteStartObject();
             json.WritePropertyName(plan.BranchName);
             Read(plan.Parts[0]);
@@ -185,7 +185,7 @@ internal class AvroJsonReader(AvroReadPlan reading, bool isPlain = false) : IJso
                 _data.ReadNull();
             }
 
-            JsonValues.CheckLimit(json, _limit);
+            JsonValues.CheckLimit(json, _outputLimit);
             json.WriteStartObject();
             foreach (var field in plan.Fields)
             {
@@ -230,7 +230,7 @@ internal class AvroJsonReader(AvroReadPlan reading, bool isPlain = false) : IJso
             {
                 for (; count > 0; count--)
                 {
-                    JsonValues.CheckLimit(json, _limit);
+                    JsonValues.CheckLimit(json, _outputLimit);
                     path.Enter(index++);
                     Read(item);
                     path.Leave();
@@ -248,7 +248,7 @@ internal class AvroJsonReader(AvroReadPlan reading, bool isPlain = false) : IJso
             {
                 for (; count > 0; count--)
                 {
-                    JsonValues.CheckLimit(json, _limit);
+                    JsonValues.CheckLimit(json, _outputLimit);
                     path.Enter(index++);
                     JsonValues.WriteName(json, _data.ReadString());
                     Read(value);

@@ -19,7 +19,7 @@ internal static partial class AvroLogicalText
     /// <summary>Writes a date or time as a string. A date outside the years 1 to 9999 and a time outside one day are written as numbers.</summary>
     public static void WriteNumber(Utf8JsonWriter json, AvroType type, long number)
     {
-        var unit = UnitOf(type);
+        var unit = GetNanosecondsPerUnit(type);
         var nanosecondsSinceYearOne = ((Int128)number * unit) + ((Int128)ValueForm.EpochDay * SecondsPerDay * NanosecondsPerSecond);
         var (seconds, fraction) = Int128.DivRem(nanosecondsSinceYearOne, NanosecondsPerSecond);
         var isInDateRange = nanosecondsSinceYearOne >= 0 && seconds <= DateTime.MaxValue.Ticks / TimeSpan.TicksPerSecond;
@@ -55,7 +55,7 @@ internal static partial class AvroLogicalText
     /// <summary>Writes a decimal as a number, and other bytes in Base64.</summary>
     public static void WriteBytes(Utf8JsonWriter json, AvroType type, ReadOnlySpan<byte> bytes)
     {
-        if (bytes.Length is > 0 and <= MaxDecimalBytes && ScaleOf(type) is { } scale)
+        if (bytes.Length is > 0 and <= MaxDecimalBytes && GetDecimalScale(type) is { } scale)
         {
             var unscaled = new BigInteger(bytes, isUnsigned: false, isBigEndian: true);
             var digits = BigInteger.Abs(unscaled).ToString(CultureInfo.InvariantCulture).PadLeft(scale + 1, '0');
@@ -73,7 +73,7 @@ internal static partial class AvroLogicalText
     /// <exception cref="FormatException">The text is not a value of the type.</exception>
     public static long ParseNumber(AvroType type, string text)
     {
-        var unit = UnitOf(type);
+        var unit = GetNanosecondsPerUnit(type);
         if (unit == 0)
         {
             throw new FormatException($"'{text}' is no number.");
@@ -125,7 +125,7 @@ internal static partial class AvroLogicalText
     /// <exception cref="FormatException">The text is not a value of the type.</exception>
     public static byte[] ParseDecimal(AvroType type, string text)
     {
-        var scale = ScaleOf(type) ?? throw new FormatException("The schema gives the number no scale that can be written.");
+        var scale = GetDecimalScale(type) ?? throw new FormatException("The schema gives the number no scale that can be written.");
         var point = text.IndexOf('.', StringComparison.Ordinal);
         var integerPart = text;
         var fraction = "";
@@ -143,11 +143,11 @@ internal static partial class AvroLogicalText
             throw new FormatException($"'{text}' is no number with up to {scale} digits behind the point.");
         }
 
-        return type.BytesOf(unscaled);
+        return type.EncodeUnscaledDecimal(unscaled);
     }
 
     /// <summary>The unit of a date or time in nanoseconds; 0 for other types.</summary>
-    public static long UnitOf(AvroType type) => type.LogicalType switch
+    public static long GetNanosecondsPerUnit(AvroType type) => type.LogicalType switch
     {
         "date" => SecondsPerDay * NanosecondsPerSecond,
         "timestamp-millis" or "local-timestamp-millis" or "time-millis" => 1_000_000,
@@ -165,7 +165,7 @@ internal static partial class AvroLogicalText
     public static void RejectQuotedNumber(AvroType type, ReadOnlySpan<byte> bytes)
     {
         var looksLikeNumber = bytes.Length is > 0 and <= MaxDecimalBytes && bytes.IndexOfAnyExcept("-.0123456789"u8) < 0;
-        if (!looksLikeNumber || ScaleOf(type) is null)
+        if (!looksLikeNumber || GetDecimalScale(type) is null)
         {
             return;
         }
@@ -181,7 +181,7 @@ internal static partial class AvroLogicalText
     public static bool IsTimeOfDay(AvroType type) => type.LogicalType is "time-millis" or "time-micros";
 
     /// <summary>The scale of a decimal; null for other types.</summary>
-    public static int? ScaleOf(AvroType type)
+    public static int? GetDecimalScale(AvroType type)
     {
         if (type.LogicalType != AvroNames.DecimalType)
         {

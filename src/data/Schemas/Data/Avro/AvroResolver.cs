@@ -15,7 +15,7 @@ internal sealed class AvroResolver
     private const int MaxSteps = 1_000_000;
 
     private readonly AvroResolution _rules = new(new ReadingCheck());
-    private readonly Dictionary<(AvroType Reader, AvroType Writer), AvroReadPlan> _readings = [];
+    private readonly Dictionary<(AvroType Reader, AvroType Writer), AvroReadPlan> _plans = [];
     private readonly Dictionary<AvroType, AvroSkipper> _skippers = [];
 
     // A queue instead of recursion, because the pairs of types can form a long chain.
@@ -26,12 +26,12 @@ internal sealed class AvroResolver
     public static AvroReadPlan Resolve(AvroType reader, AvroType writer)
     {
         var resolver = new AvroResolver();
-        var rootPlan = resolver.Read(reader, writer);
+        var rootPlan = resolver.GetOrQueuePlan(reader, writer);
         try
         {
             while (resolver._unfinished.TryDequeue(out var plan))
             {
-                resolver.Finish(plan);
+                resolver.CompletePlan(plan);
             }
         }
         catch (Exception exception) when (exception is TimeoutException or InsufficientExecutionStackException)
@@ -42,19 +42,19 @@ internal sealed class AvroResolver
         return rootPlan;
     }
 
-    private AvroReadPlan Read(AvroType reader, AvroType writer)
+    private AvroReadPlan GetOrQueuePlan(AvroType reader, AvroType writer)
     {
-        if (!_readings.TryGetValue((reader, writer), out var plan))
+        if (!_plans.TryGetValue((reader, writer), out var plan))
         {
             plan = new AvroReadPlan(reader, writer);
-            _readings[(reader, writer)] = plan;
+            _plans[(reader, writer)] = plan;
             _unfinished.Enqueue(plan);
         }
 
         return plan;
     }
 
-    private void Finish(AvroReadPlan plan)
+    private void CompletePlan(AvroReadPlan plan)
     {
         var reader = plan.Reader;
         var writer = plan.Writer;
@@ -71,15 +71,15 @@ internal sealed class AvroResolver
         }
         else if (reader.Kind == AvroKind.Union)
         {
-            IntoUnion(plan, FindBranch(reader, writer));
+            PlanReadIntoUnion(plan, FindBranch(reader, writer));
         }
         else if (reader != writer && !AvroResolution.Matches(reader, writer))
         {
-            Fail(plan, $"Data of '{writer.BranchName}' cannot be read as '{reader.BranchName}'.");
+            MarkUnreadable(plan, $"Data of '{writer.BranchName}' cannot be read as '{reader.BranchName}'.");
         }
         else
         {
-            FinishValue(plan);
+            CompleteNonUnionPlan(plan);
         }
     }
 
@@ -99,13 +99,13 @@ internal sealed class AvroResolver
         if (reader == writer)
         {
             // Each branch is read as itself, so no search is needed.
-            return [.. writer.Parts.Select((branch, i) => IntoUnion(new AvroReadPlan(reader, branch), i))];
+            return [.. writer.Parts.Select((branch, i) => PlanReadIntoUnion(new AvroReadPlan(reader, branch), i))];
         }
 
-        return [.. writer.Parts.Select(branch => Read(reader, branch))];
+        return [.. writer.Parts.Select(branch => GetOrQueuePlan(reader, branch))];
     }
 
-    private void FinishValue(AvroReadPlan plan)
+    private void CompleteNonUnionPlan(AvroReadPlan plan)
     {
         var reader = plan.Reader;
         var writer = plan.Writer;
@@ -113,7 +113,7 @@ internal sealed class AvroResolver
         {
             case AvroKind.Record:
                 plan.Action = AvroAction.Record;
-                FinishFields(plan);
+                PlanFields(plan);
                 break;
             case AvroKind.Enum:
                 plan.Action = AvroAction.Enum;
@@ -124,7 +124,7 @@ internal sealed class AvroResolver
                 break;
             case AvroKind.Array or AvroKind.Map:
                 plan.Action = writer.Kind == AvroKind.Array ? AvroAction.Array : AvroAction.Map;
-                plan.Parts = [Read(reader.Parts[0], writer.Parts[0])];
+                plan.Parts = [GetOrQueuePlan(reader.Parts[0], writer.Parts[0])];
                 break;
             default:
                 plan.Action = AvroAction.Primitive;
@@ -143,7 +143,7 @@ internal sealed class AvroResolver
         return index;
     }
 
-    private void FinishFields(AvroReadPlan plan)
+    private void PlanFields(AvroReadPlan plan)
     {
         var reader = plan.Reader;
         var writer = plan.Writer;
@@ -155,15 +155,15 @@ internal sealed class AvroResolver
             if (FindWriterField(writer, field) is { } source)
             {
                 targets[source.Position] ??= [];
-                targets[source.Position]!.Add(new AvroFieldTarget(field, name, Read(field.Type, source.Type)));
+                targets[source.Position]!.Add(new AvroFieldTarget(field, name, GetOrQueuePlan(field.Type, source.Type)));
             }
             else if (field.Default != null)
             {
-                missing.Add(new AvroMissingField(field, name, Read(field.Type, field.Type)));
+                missing.Add(new AvroMissingField(field, name, GetOrQueuePlan(field.Type, field.Type)));
             }
             else
             {
-                Fail(plan, $"The field '{field.Name}' of '{reader.BranchName}' has no default, and the data does not have it.");
+                MarkUnreadable(plan, $"The field '{field.Name}' of '{reader.BranchName}' has no default, and the data does not have it.");
                 return;
             }
         }
@@ -188,18 +188,18 @@ internal sealed class AvroResolver
         return new AvroFieldReadPlan([.. targets]);
     }
 
-    private AvroReadPlan IntoUnion(AvroReadPlan plan, int branch)
+    private AvroReadPlan PlanReadIntoUnion(AvroReadPlan plan, int branch)
     {
         if (branch < 0)
         {
-            return Fail(plan, $"No branch of the union reads data of '{plan.Writer.BranchName}'.");
+            return MarkUnreadable(plan, $"No branch of the union reads data of '{plan.Writer.BranchName}'.");
         }
 
         var type = plan.Reader.Parts[branch];
         plan.Action = AvroAction.IntoUnion;
         plan.Branch = branch;
         plan.BranchName = JsonEncodedText.Encode(type.BranchName);
-        plan.Parts = [Read(type, plan.Writer)];
+        plan.Parts = [GetOrQueuePlan(type, plan.Writer)];
         return plan;
     }
 
@@ -210,7 +210,7 @@ internal sealed class AvroResolver
     private int FindBranch(AvroType union, AvroType writer)
     {
         var branches = Enumerable.Range(0, union.Parts.Count).OrderBy(i => RankBranch(union.Parts[i], writer)).ToList();
-        var compatibleBranch = branches.FirstOrDefault(i => _rules.Allows(union.Parts[i], writer), defaultValue: -1);
+        var compatibleBranch = branches.FirstOrDefault(i => _rules.CanReadAllData(union.Parts[i], writer), defaultValue: -1);
         if (compatibleBranch >= 0)
         {
             return compatibleBranch;
@@ -229,7 +229,7 @@ internal sealed class AvroResolver
         return branch.BranchName == writer.BranchName ? 0 : 1;
     }
 
-    private static AvroReadPlan Fail(AvroReadPlan plan, string problem)
+    private static AvroReadPlan MarkUnreadable(AvroReadPlan plan, string problem)
     {
         plan.Action = AvroAction.Fail;
         plan.Problem = problem;

@@ -9,24 +9,24 @@ namespace Milena.Schemas;
 /// </summary>
 internal static class JsonEquality
 {
-    public static string KeyOf(JsonElement value)
+    public static string CreateKey(JsonElement value)
     {
         if (value.ValueKind == JsonValueKind.String)
         {
-            return $"\"{JsonValues.TextOf(value)}";
+            return $"\"{JsonValues.GetString(value)}";
         }
 
         var key = new StringBuilder();
-        Append(key, value);
+        AppendValue(key, value);
         return key.ToString();
     }
 
-    private static void Append(StringBuilder key, JsonElement value)
+    private static void AppendValue(StringBuilder key, JsonElement value)
     {
         switch (value.ValueKind)
         {
             case JsonValueKind.String:
-                AppendText(key, JsonValues.TextOf(value));
+                AppendText(key, JsonValues.GetString(value));
                 break;
             case JsonValueKind.Number:
                 key.Append(JsonNumber.Of(value));
@@ -35,7 +35,7 @@ internal static class JsonEquality
                 key.Append('[');
                 foreach (var item in value.EnumerateArray())
                 {
-                    Append(key, item);
+                    AppendValue(key, item);
                     key.Append(',');
                 }
 
@@ -43,10 +43,10 @@ internal static class JsonEquality
                 break;
             case JsonValueKind.Object:
                 key.Append('{');
-                foreach (var member in value.EnumerateObject().OrderBy(JsonValues.NameOf, StringComparer.Ordinal))
+                foreach (var member in value.EnumerateObject().OrderBy(JsonValues.GetMemberName, StringComparer.Ordinal))
                 {
-                    AppendText(key, JsonValues.NameOf(member));
-                    Append(key, member.Value);
+                    AppendText(key, JsonValues.GetMemberName(member));
+                    AppendValue(key, member.Value);
                 }
 
                 key.Append('}');

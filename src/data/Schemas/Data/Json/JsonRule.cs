@@ -128,7 +128,7 @@ internal sealed class JsonPattern
     public JsonPattern(string text)
     {
         _text = text;
-        var translated = Translate(text);
+        var translated = TranslateToDotNetSyntax(text);
         try
         {
             _regex = new Regex(translated, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant);
@@ -175,7 +175,7 @@ internal sealed class JsonPattern
     /// Rewrites the constructs that match more in .NET: <c>\d</c> and <c>\w</c> match every script there, and <c>$</c> also matches
     /// before a final line feed.
     /// </summary>
-    private static string Translate(string pattern)
+    private static string TranslateToDotNetSyntax(string pattern)
     {
         var text = new System.Text.StringBuilder();
         var isInClass = false;

@@ -13,7 +13,7 @@ internal sealed class JsonRules(JsonSchemaDocument document)
     public static JsonRule Read(JsonSchemaDocument document, JsonData root)
     {
         var rules = new JsonRules(document);
-        var rootRule = rules.Of(root);
+        var rootRule = rules.GetOrQueueRule(root);
         while (rules._unread.TryDequeue(out var next))
         {
             rules.ReadKeywords(next.Schema, next.Rule);
@@ -22,7 +22,7 @@ internal sealed class JsonRules(JsonSchemaDocument document)
         return rootRule;
     }
 
-    private JsonRule Of(JsonData schema)
+    private JsonRule GetOrQueueRule(JsonData schema)
     {
         if (!_rules.TryGetValue(schema, out var rule))
         {
@@ -37,41 +37,41 @@ internal sealed class JsonRules(JsonSchemaDocument document)
     private void ReadKeywords(JsonData schema, JsonRule rule)
     {
         rule.IsNothing = schema.IsFalse;
-        var target = document.TargetOf(schema);
+        var target = document.FindReferenceTarget(schema);
         if (target != null && document.HidesSiblings)
         {
-            rule.AllOf = [Of(target)];
+            rule.AllOf = [GetOrQueueRule(target)];
             return;
         }
 
         ReadCombiningKeywords(schema, target, rule);
         ReadTypeKeywords(schema, rule);
-        ReadNumbers(schema, rule);
+        ReadNumberKeywords(schema, rule);
         ReadStringKeywords(schema, rule);
-        ReadItems(schema, rule);
-        ReadProperties(schema, rule);
+        ReadArrayKeywords(schema, rule);
+        ReadObjectKeywords(schema, rule);
     }
 
     private void ReadCombiningKeywords(JsonData schema, JsonData? referenceTarget, JsonRule rule)
     {
-        var allOf = ListOf(schema["allOf"]).ToList();
+        var allOf = GetRuleList(schema["allOf"]).ToList();
         if (referenceTarget != null)
         {
-            allOf.Add(Of(referenceTarget));
+            allOf.Add(GetOrQueueRule(referenceTarget));
         }
 
-        if (document.DynamicTargetOf(schema) is { } dynamicTarget)
+        if (document.FindDynamicTarget(schema) is { } dynamicTarget)
         {
-            allOf.Add(Of(dynamicTarget));
+            allOf.Add(GetOrQueueRule(dynamicTarget));
         }
 
         rule.AllOf = [.. allOf];
-        rule.AnyOf = ListOf(schema["anyOf"]);
-        rule.OneOf = ListOf(schema["oneOf"]);
-        rule.Not = One(schema["not"]);
-        rule.If = One(schema["if"]);
-        rule.Then = One(schema["then"]);
-        rule.Else = One(schema["else"]);
+        rule.AnyOf = GetRuleList(schema["anyOf"]);
+        rule.OneOf = GetRuleList(schema["oneOf"]);
+        rule.Not = GetOptionalRule(schema["not"]);
+        rule.If = GetOptionalRule(schema["if"]);
+        rule.Then = GetOptionalRule(schema["then"]);
+        rule.Else = GetOptionalRule(schema["else"]);
     }
 
     private static void ReadTypeKeywords(JsonData schema, JsonRule rule)
@@ -85,12 +85,12 @@ internal sealed class JsonRules(JsonSchemaDocument document)
 
         if (schema["enum"] is { Kind: JsonKind.Array } values)
         {
-            rule.Enum = [.. values.Items.Select(KeyOf)];
+            rule.Enum = [.. values.Items.Select(CreateEqualityKey)];
         }
 
         if (schema["const"] is { } value)
         {
-            rule.Const = KeyOf(value);
+            rule.Const = CreateEqualityKey(value);
         }
     }
 
@@ -111,83 +111,83 @@ internal sealed class JsonRules(JsonSchemaDocument document)
 
     private static void ReadStringKeywords(JsonData schema, JsonRule rule)
     {
-        rule.MinLength = CountOf(schema, "minLength", 0);
-        rule.MaxLength = CountOf(schema, "maxLength", double.PositiveInfinity);
+        rule.MinLength = ReadCount(schema, "minLength", 0);
+        rule.MaxLength = ReadCount(schema, "maxLength", double.PositiveInfinity);
         if (schema.TextOf("pattern") is { } pattern)
         {
             rule.Pattern = new JsonPattern(pattern);
         }
     }
 
-    private static void ReadNumbers(JsonData schema, JsonRule rule)
+    private static void ReadNumberKeywords(JsonData schema, JsonRule rule)
     {
-        rule.Minimum = NumberOf(schema["minimum"]);
-        rule.Maximum = NumberOf(schema["maximum"]);
-        rule.MultipleOf = NumberOf(schema["multipleOf"]);
+        rule.Minimum = ReadNumber(schema["minimum"]);
+        rule.Maximum = ReadNumber(schema["maximum"]);
+        rule.MultipleOf = ReadNumber(schema["multipleOf"]);
         rule.ExclusiveMinimum = ReadExclusiveBound(schema["exclusiveMinimum"], rule.Minimum);
         rule.ExclusiveMaximum = ReadExclusiveBound(schema["exclusiveMaximum"], rule.Maximum);
     }
 
     /// <summary>In draft 4, the keyword is a boolean that makes the inclusive bound exclusive.</summary>
     private static JsonNumber? ReadExclusiveBound(JsonData? keyword, JsonNumber? inclusiveBound) =>
-        keyword is { IsTrue: true } ? inclusiveBound : NumberOf(keyword);
+        keyword is { IsTrue: true } ? inclusiveBound : ReadNumber(keyword);
 
-    private void ReadItems(JsonData schema, JsonRule rule)
+    private void ReadArrayKeywords(JsonData schema, JsonRule rule)
     {
         // Up to draft 2019-09, a list under "items" means what "prefixItems" means in later drafts.
         if (schema["items"] is { Kind: JsonKind.Array })
         {
-            rule.FirstItems = ListOf(schema["items"]);
-            rule.Items = One(schema["additionalItems"]);
+            rule.FirstItems = GetRuleList(schema["items"]);
+            rule.Items = GetOptionalRule(schema["additionalItems"]);
         }
         else
         {
-            rule.FirstItems = ListOf(schema["prefixItems"]);
-            rule.Items = One(schema["items"]);
+            rule.FirstItems = GetRuleList(schema["prefixItems"]);
+            rule.Items = GetOptionalRule(schema["items"]);
         }
 
-        rule.Contains = One(schema["contains"]);
-        rule.MinContains = CountOf(schema, "minContains", 1);
-        rule.MaxContains = CountOf(schema, "maxContains", double.PositiveInfinity);
-        rule.MinItems = CountOf(schema, "minItems", 0);
-        rule.MaxItems = CountOf(schema, "maxItems", double.PositiveInfinity);
+        rule.Contains = GetOptionalRule(schema["contains"]);
+        rule.MinContains = ReadCount(schema, "minContains", 1);
+        rule.MaxContains = ReadCount(schema, "maxContains", double.PositiveInfinity);
+        rule.MinItems = ReadCount(schema, "minItems", 0);
+        rule.MaxItems = ReadCount(schema, "maxItems", double.PositiveInfinity);
         rule.HasUniqueItems = schema["uniqueItems"]?.IsTrue == true;
-        rule.UnevaluatedItems = One(schema["unevaluatedItems"]);
+        rule.UnevaluatedItems = GetOptionalRule(schema["unevaluatedItems"]);
     }
 
-    private void ReadProperties(JsonData schema, JsonRule rule)
+    private void ReadObjectKeywords(JsonData schema, JsonRule rule)
     {
-        rule.Properties = MapOf(schema["properties"]).ToDictionary(member => member.Key, member => Of(member.Value));
-        rule.PatternProperties = [.. MapOf(schema["patternProperties"]).Select(member => (new JsonPattern(member.Key), Of(member.Value)))];
-        rule.AdditionalProperties = One(schema["additionalProperties"]);
-        rule.PropertyNames = One(schema["propertyNames"]);
-        rule.UnevaluatedProperties = One(schema["unevaluatedProperties"]);
-        rule.MinProperties = CountOf(schema, "minProperties", 0);
-        rule.MaxProperties = CountOf(schema, "maxProperties", double.PositiveInfinity);
-        rule.Required = NamesOf(schema["required"]);
+        rule.Properties = GetMembers(schema["properties"]).ToDictionary(member => member.Key, member => GetOrQueueRule(member.Value));
+        rule.PatternProperties = [.. GetMembers(schema["patternProperties"]).Select(member => (new JsonPattern(member.Key), GetOrQueueRule(member.Value)))];
+        rule.AdditionalProperties = GetOptionalRule(schema["additionalProperties"]);
+        rule.PropertyNames = GetOptionalRule(schema["propertyNames"]);
+        rule.UnevaluatedProperties = GetOptionalRule(schema["unevaluatedProperties"]);
+        rule.MinProperties = ReadCount(schema, "minProperties", 0);
+        rule.MaxProperties = ReadCount(schema, "maxProperties", double.PositiveInfinity);
+        rule.Required = ReadPropertyNames(schema["required"]);
         ReadDependencyKeywords(schema, rule);
     }
 
     private void ReadDependencyKeywords(JsonData schema, JsonRule rule)
     {
         // Up to draft 7, both kinds of dependencies share one keyword.
-        var legacyNames = MapOf(schema["dependencies"]).Where(member => member.Value.Kind == JsonKind.Array);
-        var legacySchemas = MapOf(schema["dependencies"]).Where(member => member.Value.Kind != JsonKind.Array);
-        rule.DependentRequired = MapOf(schema["dependentRequired"]).Concat(legacyNames)
+        var legacyNames = GetMembers(schema["dependencies"]).Where(member => member.Value.Kind == JsonKind.Array);
+        var legacySchemas = GetMembers(schema["dependencies"]).Where(member => member.Value.Kind != JsonKind.Array);
+        rule.DependentRequired = GetMembers(schema["dependentRequired"]).Concat(legacyNames)
             .DistinctBy(member => member.Key)
-            .ToDictionary(member => member.Key, member => NamesOf(member.Value));
-        rule.DependentSchemas = MapOf(schema["dependentSchemas"]).Concat(legacySchemas)
+            .ToDictionary(member => member.Key, member => ReadPropertyNames(member.Value));
+        rule.DependentSchemas = GetMembers(schema["dependentSchemas"]).Concat(legacySchemas)
             .DistinctBy(member => member.Key)
-            .ToDictionary(member => member.Key, member => Of(member.Value));
+            .ToDictionary(member => member.Key, member => GetOrQueueRule(member.Value));
     }
 
-    private JsonRule? One(JsonData? schema) => schema == null ? null : Of(schema);
+    private JsonRule? GetOptionalRule(JsonData? schema) => schema == null ? null : GetOrQueueRule(schema);
 
-    private JsonRule[] ListOf(JsonData? list) => list is { Kind: JsonKind.Array } ? [.. list.Items.Select(Of)] : [];
+    private JsonRule[] GetRuleList(JsonData? list) => list is { Kind: JsonKind.Array } ? [.. list.Items.Select(GetOrQueueRule)] : [];
 
-    private static IEnumerable<KeyValuePair<string, JsonData>> MapOf(JsonData? map) => map?.Members ?? [];
+    private static IEnumerable<KeyValuePair<string, JsonData>> GetMembers(JsonData? map) => map?.Members ?? [];
 
-    private static string[] NamesOf(JsonData? names)
+    private static string[] ReadPropertyNames(JsonData? names)
     {
         if (names is not { Kind: JsonKind.Array })
         {
@@ -197,13 +197,13 @@ internal sealed class JsonRules(JsonSchemaDocument document)
         return [.. names.Items.Where(name => name.Kind == JsonKind.Text).Select(name => name.Text).Distinct()];
     }
 
-    private static JsonNumber? NumberOf(JsonData? value) => value is { Kind: JsonKind.Number } ? JsonNumber.Of(value.Text) : null;
+    private static JsonNumber? ReadNumber(JsonData? value) => value is { Kind: JsonKind.Number } ? JsonNumber.Of(value.Text) : null;
 
-    private static double CountOf(JsonData schema, string keyword, double defaultValue) => JsonSchemaDocument.NumberOf(schema[keyword]) ?? defaultValue;
+    private static double ReadCount(JsonData schema, string keyword, double defaultValue) => JsonSchemaDocument.ReadNumber(schema[keyword]) ?? defaultValue;
 
-    private static string KeyOf(JsonData value)
+    private static string CreateEqualityKey(JsonData value)
     {
-        using var json = JsonDocument.Parse(JsonSchema.TextOf(value), new JsonDocumentOptions { MaxDepth = SchemaText.MaxDepth + 1 });
-        return JsonEquality.KeyOf(json.RootElement);
+        using var json = JsonDocument.Parse(JsonSchema.ToJsonText(value), new JsonDocumentOptions { MaxDepth = SchemaText.MaxDepth + 1 });
+        return JsonEquality.CreateKey(json.RootElement);
     }
 }

@@ -12,23 +12,23 @@ internal sealed class JsonSchemaCodec(JsonRule rule) : IJsonCodec
 
     public void Write(JsonElement json, IBufferWriter<byte> destination)
     {
-        Check(json);
+        ValidateAgainstSchema(json);
         using var writer = new Utf8JsonWriter(destination, Options);
-        Copy(json, writer);
+        CopyJson(json, writer);
     }
 
     public void Read(ReadOnlySpan<byte> data, Utf8JsonWriter json)
     {
-        using var document = Parse(RecordJson.Repair(data));
-        Check(document.RootElement);
-        Copy(document.RootElement, json);
+        using var document = ParseDocument(RecordJson.Repair(data));
+        ValidateAgainstSchema(document.RootElement);
+        CopyJson(document.RootElement, json);
     }
 
     public bool IsData(ReadOnlySpan<byte> data)
     {
         try
         {
-            using var document = Parse(RecordJson.Repair(data));
+            using var document = ParseDocument(RecordJson.Repair(data));
             return new JsonValidation(data.Length).IsValid(rule, document.RootElement);
         }
         catch (FormatException)
@@ -37,7 +37,7 @@ internal sealed class JsonSchemaCodec(JsonRule rule) : IJsonCodec
         }
     }
 
-    private static JsonDocument Parse(ReadOnlySpan<byte> data)
+    private static JsonDocument ParseDocument(ReadOnlySpan<byte> data)
     {
         try
         {
@@ -56,7 +56,7 @@ internal sealed class JsonSchemaCodec(JsonRule rule) : IJsonCodec
         }
     }
 
-    private static void Copy(JsonElement json, Utf8JsonWriter writer)
+    private static void CopyJson(JsonElement json, Utf8JsonWriter writer)
     {
         try
         {
@@ -70,7 +70,7 @@ internal sealed class JsonSchemaCodec(JsonRule rule) : IJsonCodec
         }
     }
 
-    private void Check(JsonElement json)
+    private void ValidateAgainstSchema(JsonElement json)
     {
         var validation = new JsonValidation(System.Runtime.InteropServices.JsonMarshal.GetRawUtf8Value(json).Length);
         if (!validation.IsValid(rule, json))

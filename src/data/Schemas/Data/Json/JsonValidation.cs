@@ -11,7 +11,7 @@ namespace Milena.Schemas;
 internal sealed class JsonValidation(long length)
 {
     /// <summary>The steps that a backtracking pattern is charged for each microsecond that it runs.</summary>
-    private const int StepsInMicrosecond = 10;
+    private const int StepsPerMicrosecond = 10;
 
     /// <summary>How many characters of a value are compared or matched in one step.</summary>
     private const int CharactersPerStep = 16;
@@ -24,8 +24,8 @@ internal sealed class JsonValidation(long length)
     /// </summary>
     private readonly long _maxSteps = 1_000_000 + (50 * length);
 
-    private readonly DataPath _place = new();
-    private int _silent;
+    private readonly DataPath _path = new();
+    private int _silentDepth;
     private long _steps;
 
     /// <summary>The first problem, with its place; null if there is none.</summary>
@@ -36,18 +36,18 @@ internal sealed class JsonValidation(long length)
     {
         try
         {
-            return Check(rule, value, null);
+            return CheckRule(rule, value, null);
         }
         catch (FormatException exception)
         {
-            throw _place.WithLocation(exception);
+            throw _path.WithLocation(exception);
         }
     }
 
     /// <param name="evaluated">Collects the evaluated items and properties for an "unevaluated…" keyword; null if no such keyword applies.</param>
-    private bool Check(JsonRule rule, JsonElement value, JsonEvaluated? evaluated)
+    private bool CheckRule(JsonRule rule, JsonElement value, JsonEvaluated? evaluated)
     {
-        Spend(1);
+        ChargeSteps(1);
         if (!RuntimeHelpers.TryEnsureSufficientExecutionStack())
         {
             throw new FormatException("The schema refers to itself without end, or the document is nested too deeply.");
@@ -55,7 +55,7 @@ internal sealed class JsonValidation(long length)
 
         if (rule.IsNothing)
         {
-            return Fail($"nothing is allowed here (false)");
+            return ReportProblem($"nothing is allowed here (false)");
         }
 
         // An "unevaluated…" keyword sees only what its own schema evaluates.
@@ -68,7 +68,7 @@ internal sealed class JsonValidation(long length)
 
         if (hasUnevaluatedKeyword)
         {
-            if (!CheckUnseen(rule, value, ruleEvaluated!))
+            if (!CheckUnevaluated(rule, value, ruleEvaluated!))
             {
                 return false;
             }
@@ -98,7 +98,7 @@ internal sealed class JsonValidation(long length)
 
         if (rule.Types != JsonTypes.None && (rule.Types & type) == 0)
         {
-            return Fail($"{JsonValues.Describe(value)} is not of the type {rule.Types.ToString().ToLowerInvariant()} (type)");
+            return ReportProblem($"{JsonValues.Describe(value)} is not of the type {rule.Types.ToString().ToLowerInvariant()} (type)");
         }
 
         if (rule.Enum == null && rule.Const == null)
@@ -106,15 +106,15 @@ internal sealed class JsonValidation(long length)
             return true;
         }
 
-        var key = KeyOf(value);
+        var key = CreateEqualityKey(value);
         if (rule.Enum != null && !rule.Enum.Contains(key))
         {
-            return Fail($"{JsonValues.Describe(value)} is none of the allowed values (enum)");
+            return ReportProblem($"{JsonValues.Describe(value)} is none of the allowed values (enum)");
         }
 
         if (rule.Const != null && rule.Const != key)
         {
-            return Fail($"{JsonValues.Describe(value)} is not the only allowed value (const)");
+            return ReportProblem($"{JsonValues.Describe(value)} is not the only allowed value (const)");
         }
 
         return true;
@@ -139,27 +139,27 @@ internal sealed class JsonValidation(long length)
         var number = JsonNumber.Of(value);
         if (rule.Minimum is { } minimum && number.CompareTo(minimum) < 0)
         {
-            return Fail($"{value} is less than {minimum} (minimum)");
+            return ReportProblem($"{value} is less than {minimum} (minimum)");
         }
 
         if (rule.Maximum is { } maximum && number.CompareTo(maximum) > 0)
         {
-            return Fail($"{value} is more than {maximum} (maximum)");
+            return ReportProblem($"{value} is more than {maximum} (maximum)");
         }
 
         if (rule.ExclusiveMinimum is { } lowerBound && number.CompareTo(lowerBound) <= 0)
         {
-            return Fail($"{value} is not more than {lowerBound} (exclusiveMinimum)");
+            return ReportProblem($"{value} is not more than {lowerBound} (exclusiveMinimum)");
         }
 
         if (rule.ExclusiveMaximum is { } upperBound && number.CompareTo(upperBound) >= 0)
         {
-            return Fail($"{value} is not less than {upperBound} (exclusiveMaximum)");
+            return ReportProblem($"{value} is not less than {upperBound} (exclusiveMaximum)");
         }
 
         if (rule.MultipleOf is { } divisor && !number.IsMultipleOf(divisor))
         {
-            return Fail($"{value} is no multiple of {divisor} (multipleOf)");
+            return ReportProblem($"{value} is no multiple of {divisor} (multipleOf)");
         }
 
         return true;
@@ -172,7 +172,7 @@ internal sealed class JsonValidation(long length)
             return true;
         }
 
-        var text = JsonValues.TextOf(value);
+        var text = JsonValues.GetString(value);
         // JSON Schema counts code points, so a surrogate pair counts as one character.
         var length = text.Length - text.Count(char.IsLowSurrogate);
         if (!CheckCount(length, rule.MinLength, rule.MaxLength, "characters", "minLength", "maxLength"))
@@ -180,9 +180,9 @@ internal sealed class JsonValidation(long length)
             return false;
         }
 
-        if (rule.Pattern != null && !Matches(rule.Pattern, text))
+        if (rule.Pattern != null && !IsPatternMatch(rule.Pattern, text))
         {
-            return Fail($"{JsonValues.Describe(value)} does not match '{rule.Pattern}' (pattern)");
+            return ReportProblem($"{JsonValues.Describe(value)} does not match '{rule.Pattern}' (pattern)");
         }
 
         return true;
@@ -200,29 +200,29 @@ internal sealed class JsonValidation(long length)
         var containsMatches = 0;
         foreach (var item in value.EnumerateArray())
         {
-            _place.Enter(index);
+            _path.Enter(index);
             var itemRule = index < rule.FirstItems.Length ? rule.FirstItems[index] : rule.Items;
             if (itemRule != null)
             {
                 evaluated?.Items.Add(index);
-                if (!Check(itemRule, item, null))
+                if (!CheckRule(itemRule, item, null))
                 {
                     return false;
                 }
             }
 
-            if (itemKeys != null && !itemKeys.Add(KeyOf(item)))
+            if (itemKeys != null && !itemKeys.Add(CreateEqualityKey(item)))
             {
-                return Fail($"{JsonValues.Describe(item)} stands more than once (uniqueItems)");
+                return ReportProblem($"{JsonValues.Describe(item)} stands more than once (uniqueItems)");
             }
 
-            if (rule.Contains != null && Tries(rule.Contains, item, null))
+            if (rule.Contains != null && CheckSilently(rule.Contains, item, null))
             {
                 containsMatches++;
                 evaluated?.Items.Add(index);
             }
 
-            _place.Leave();
+            _path.Leave();
             index++;
         }
 
@@ -245,38 +245,38 @@ internal sealed class JsonValidation(long length)
 
         foreach (var member in value.EnumerateObject())
         {
-            var name = JsonValues.NameOf(member);
-            _place.Enter(name);
+            var name = JsonValues.GetMemberName(member);
+            _path.Enter(name);
             if (!CheckProperty(rule, name, member.Value, evaluated))
             {
                 return false;
             }
 
-            if (rule.PropertyNames != null && !CheckName(rule.PropertyNames, name))
+            if (rule.PropertyNames != null && !CheckPropertyName(rule.PropertyNames, name))
             {
                 return false;
             }
 
-            _place.Leave();
+            _path.Leave();
         }
 
-        return CheckPresence(rule, value, evaluated);
+        return CheckRequiredAndDependencies(rule, value, evaluated);
     }
 
     private bool CheckProperty(JsonRule rule, string name, JsonElement value, JsonEvaluated? evaluated)
     {
         var isEvaluated = rule.Properties.TryGetValue(name, out var property);
-        if (isEvaluated && !Check(property!, value, null))
+        if (isEvaluated && !CheckRule(property!, value, null))
         {
             return false;
         }
 
         foreach (var (pattern, patternRule) in rule.PatternProperties)
         {
-            if (Matches(pattern, name))
+            if (IsPatternMatch(pattern, name))
             {
                 isEvaluated = true;
-                if (!Check(patternRule, value, null))
+                if (!CheckRule(patternRule, value, null))
                 {
                     return false;
                 }
@@ -288,10 +288,10 @@ internal sealed class JsonValidation(long length)
             isEvaluated = true;
             if (additional.IsNothing)
             {
-                return Fail($"the schema has no such property (additionalProperties)");
+                return ReportProblem($"the schema has no such property (additionalProperties)");
             }
 
-            if (!Check(additional, value, null))
+            if (!CheckRule(additional, value, null))
             {
                 return false;
             }
@@ -305,13 +305,13 @@ internal sealed class JsonValidation(long length)
         return true;
     }
 
-    private bool CheckName(JsonRule rule, string name)
+    private bool CheckPropertyName(JsonRule rule, string name)
     {
         using var json = JsonDocument.Parse(JsonSerializer.SerializeToUtf8Bytes(name));
-        return Check(rule, json.RootElement, null);
+        return CheckRule(rule, json.RootElement, null);
     }
 
-    private bool CheckPresence(JsonRule rule, JsonElement value, JsonEvaluated? evaluated)
+    private bool CheckRequiredAndDependencies(JsonRule rule, JsonElement value, JsonEvaluated? evaluated)
     {
         var constraintCount = rule.Required.Length + rule.DependentRequired.Count + rule.DependentSchemas.Count;
         if (constraintCount == 0)
@@ -319,13 +319,13 @@ internal sealed class JsonValidation(long length)
             return true;
         }
 
-        var names = value.EnumerateObject().Select(JsonValues.NameOf).ToHashSet();
-        Spend(constraintCount);
+        var names = value.EnumerateObject().Select(JsonValues.GetMemberName).ToHashSet();
+        ChargeSteps(constraintCount);
         foreach (var name in rule.Required)
         {
             if (!names.Contains(name))
             {
-                return Fail($"the property '{name}' is missing (required)");
+                return ReportProblem($"the property '{name}' is missing (required)");
             }
         }
 
@@ -333,13 +333,13 @@ internal sealed class JsonValidation(long length)
         {
             if (names.Contains(name) && others.FirstOrDefault(other => !names.Contains(other)) is { } missing)
             {
-                return Fail($"the property '{missing}' is missing, which '{name}' needs (dependentRequired)");
+                return ReportProblem($"the property '{missing}' is missing, which '{name}' needs (dependentRequired)");
             }
         }
 
         foreach (var (name, dependent) in rule.DependentSchemas)
         {
-            if (names.Contains(name) && !Check(dependent, value, evaluated))
+            if (names.Contains(name) && !CheckRule(dependent, value, evaluated))
             {
                 return false;
             }
@@ -352,7 +352,7 @@ internal sealed class JsonValidation(long length)
     {
         foreach (var part in rule.AllOf)
         {
-            if (!Check(part, value, evaluated))
+            if (!CheckRule(part, value, evaluated))
             {
                 return false;
             }
@@ -360,24 +360,24 @@ internal sealed class JsonValidation(long length)
 
         // Every matching alternative counts for an "unevaluated…" keyword. Without one, the first match is enough.
         var anyOfLimit = evaluated == null ? 1 : int.MaxValue;
-        if (rule.AnyOf.Length > 0 && CountOf(rule.AnyOf, value, evaluated, anyOfLimit) == 0)
+        if (rule.AnyOf.Length > 0 && CountMatchingRules(rule.AnyOf, value, evaluated, anyOfLimit) == 0)
         {
-            return Fail($"{JsonValues.Describe(value)} fits none of the alternatives (anyOf)");
+            return ReportProblem($"{JsonValues.Describe(value)} fits none of the alternatives (anyOf)");
         }
 
         if (rule.OneOf.Length > 0)
         {
-            var matches = CountOf(rule.OneOf, value, evaluated, stopAt: 2);
+            var matches = CountMatchingRules(rule.OneOf, value, evaluated, stopAt: 2);
             if (matches != 1)
             {
                 var quantity = matches == 0 ? "none" : "several";
-                return Fail($"{JsonValues.Describe(value)} fits {quantity} of the alternatives (oneOf)");
+                return ReportProblem($"{JsonValues.Describe(value)} fits {quantity} of the alternatives (oneOf)");
             }
         }
 
-        if (rule.Not != null && Tries(rule.Not, value, null))
+        if (rule.Not != null && CheckSilently(rule.Not, value, null))
         {
-            return Fail($"{JsonValues.Describe(value)} is what is not allowed (not)");
+            return ReportProblem($"{JsonValues.Describe(value)} is what is not allowed (not)");
         }
 
         if (rule.If == null)
@@ -385,26 +385,26 @@ internal sealed class JsonValidation(long length)
             return true;
         }
 
-        var meetsCondition = Tries(rule.If, value, evaluated);
+        var meetsCondition = CheckSilently(rule.If, value, evaluated);
         var consequence = meetsCondition ? rule.Then : rule.Else;
-        return consequence == null || Check(consequence, value, evaluated);
+        return consequence == null || CheckRule(consequence, value, evaluated);
     }
 
-    private bool CheckUnseen(JsonRule rule, JsonElement value, JsonEvaluated evaluated)
+    private bool CheckUnevaluated(JsonRule rule, JsonElement value, JsonEvaluated evaluated)
     {
         if (rule.UnevaluatedItems != null && value.ValueKind == JsonValueKind.Array)
         {
             var index = 0;
             foreach (var item in value.EnumerateArray())
             {
-                _place.Enter(index);
+                _path.Enter(index);
                 var wasUnevaluated = evaluated.Items.Add(index);
-                if (wasUnevaluated && !Check(rule.UnevaluatedItems, item, null))
+                if (wasUnevaluated && !CheckRule(rule.UnevaluatedItems, item, null))
                 {
                     return false;
                 }
 
-                _place.Leave();
+                _path.Leave();
                 index++;
             }
         }
@@ -413,27 +413,27 @@ internal sealed class JsonValidation(long length)
         {
             foreach (var member in value.EnumerateObject())
             {
-                var name = JsonValues.NameOf(member);
-                _place.Enter(name);
+                var name = JsonValues.GetMemberName(member);
+                _path.Enter(name);
                 var wasUnevaluated = evaluated.Properties.Add(name);
-                if (wasUnevaluated && !Check(rule.UnevaluatedProperties, member.Value, null))
+                if (wasUnevaluated && !CheckRule(rule.UnevaluatedProperties, member.Value, null))
                 {
                     return false;
                 }
 
-                _place.Leave();
+                _path.Leave();
             }
         }
 
         return true;
     }
 
-    private int CountOf(JsonRule[] rules, JsonElement value, JsonEvaluated? evaluated, int stopAt)
+    private int CountMatchingRules(JsonRule[] rules, JsonElement value, JsonEvaluated? evaluated, int stopAt)
     {
         var matches = 0;
         foreach (var rule in rules)
         {
-            if (Tries(rule, value, evaluated))
+            if (CheckSilently(rule, value, evaluated))
             {
                 matches++;
             }
@@ -448,14 +448,14 @@ internal sealed class JsonValidation(long length)
     }
 
     /// <summary>Checks a value against a rule without reporting a failure as a problem.</summary>
-    private bool Tries(JsonRule rule, JsonElement value, JsonEvaluated? evaluated)
+    private bool CheckSilently(JsonRule rule, JsonElement value, JsonEvaluated? evaluated)
     {
-        var depth = _place.Depth;
+        var depth = _path.Depth;
         var ruleEvaluated = evaluated == null ? null : new JsonEvaluated();
-        _silent++;
-        var isValid = Check(rule, value, ruleEvaluated);
-        _silent--;
-        _place.LeaveTo(depth);
+        _silentDepth++;
+        var isValid = CheckRule(rule, value, ruleEvaluated);
+        _silentDepth--;
+        _path.LeaveTo(depth);
         if (isValid)
         {
             evaluated?.Add(ruleEvaluated!);
@@ -468,18 +468,18 @@ internal sealed class JsonValidation(long length)
     {
         if (count < minimum)
         {
-            return Fail($"there are {count} {unit} instead of at least {minimum} ({minKeyword})");
+            return ReportProblem($"there are {count} {unit} instead of at least {minimum} ({minKeyword})");
         }
 
         if (count > maximum)
         {
-            return Fail($"there are {count} {unit} instead of at most {maximum} ({maxKeyword})");
+            return ReportProblem($"there are {count} {unit} instead of at most {maximum} ({maxKeyword})");
         }
 
         return true;
     }
 
-    private void Spend(long steps)
+    private void ChargeSteps(long steps)
     {
         _steps += steps;
         if (_steps > _maxSteps)
@@ -489,15 +489,15 @@ internal sealed class JsonValidation(long length)
     }
 
     /// <summary>Charges steps in proportion to the value's length, which is what comparing it costs.</summary>
-    private string KeyOf(JsonElement value)
+    private string CreateEqualityKey(JsonElement value)
     {
-        Spend(JsonMarshal.GetRawUtf8Value(value).Length / CharactersPerStep);
-        return JsonEquality.KeyOf(value);
+        ChargeSteps(JsonMarshal.GetRawUtf8Value(value).Length / CharactersPerStep);
+        return JsonEquality.CreateKey(value);
     }
 
-    private bool Matches(JsonPattern pattern, string text)
+    private bool IsPatternMatch(JsonPattern pattern, string text)
     {
-        Spend(1 + (text.Length / CharactersPerStep));
+        ChargeSteps(1 + (text.Length / CharactersPerStep));
         if (pattern.IsLinear)
         {
             return pattern.IsMatch(text);
@@ -510,7 +510,7 @@ internal sealed class JsonValidation(long length)
             microseconds = Math.Min(microseconds, TimeMatch(pattern, text).Microseconds);
         }
 
-        Spend(microseconds * StepsInMicrosecond);
+        ChargeSteps(microseconds * StepsPerMicrosecond);
         return isMatch;
     }
 
@@ -522,11 +522,11 @@ internal sealed class JsonValidation(long length)
     }
 
     /// <returns>Always false, as the result of the failed check.</returns>
-    private bool Fail([InterpolatedStringHandlerArgument("")] ref ProblemText problem)
+    private bool ReportProblem([InterpolatedStringHandlerArgument("")] ref ProblemText problem)
     {
-        if (_silent == 0)
+        if (_silentDepth == 0)
         {
-            Problem ??= $"{_place}: {problem.Text}.";
+            Problem ??= $"{_path}: {problem.Text}.";
         }
 
         return false;
@@ -540,7 +540,7 @@ internal sealed class JsonValidation(long length)
 
         public ProblemText(int literalLength, int formattedCount, JsonValidation validation, out bool shouldFormat)
         {
-            shouldFormat = validation._silent == 0;
+            shouldFormat = validation._silentDepth == 0;
             if (shouldFormat)
             {
                 _text = new DefaultInterpolatedStringHandler(literalLength, formattedCount, CultureInfo.InvariantCulture);

@@ -40,8 +40,8 @@ internal static class RecordJson
             }
 
             position += distance;
-            var codeUnit = EscapeAt(json, position);
-            if (char.IsSurrogatePair(codeUnit, EscapeAt(json, position + EscapeLength)))
+            var codeUnit = ReadUnicodeEscape(json, position);
+            if (char.IsSurrogatePair(codeUnit, ReadUnicodeEscape(json, position + EscapeLength)))
             {
                 position += EscapeLength;
             }
@@ -71,7 +71,7 @@ internal static class RecordJson
     }
 
     /// <summary>The character of the escape <c>\uXXXX</c> at this position; 0 if there is none.</summary>
-    private static char EscapeAt(ReadOnlySpan<byte> json, int position)
+    private static char ReadUnicodeEscape(ReadOnlySpan<byte> json, int position)
     {
         if (position + EscapeLength > json.Length || !json[position..].StartsWith("\\u"u8))
         {

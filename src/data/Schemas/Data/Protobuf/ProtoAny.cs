@@ -43,5 +43,5 @@ internal static class ProtoAny
     }
 
     /// <summary>Finds the type that is named after the last slash of the URL; null if the schema does not know it.</summary>
-    public static ProtoShape? Find(ProtoShapes shapes, string url) => shapes.Find(url[(url.LastIndexOf('/') + 1)..]);
+    public static ProtoShape? FindShape(ProtoShapes shapes, string url) => shapes.Find(url[(url.LastIndexOf('/') + 1)..]);
 }

@@ -90,11 +90,11 @@ internal static class ProtoChecker
             ProtoKind.Message or ProtoKind.Group when field.Message != null => Check(field.Message, content, depth + 1),
             // A message of an unknown type cannot be checked.
             ProtoKind.Message or ProtoKind.Group => ProtoCompatibility.Complete,
-            _ => IsPacked(field.Wire, content),
+            _ => CheckPackedScalars(field.Wire, content),
         };
     }
 
-    private static ProtoCompatibility IsPacked(ProtoWire wire, ReadOnlySpan<byte> content)
+    private static ProtoCompatibility CheckPackedScalars(ProtoWire wire, ReadOnlySpan<byte> content)
     {
         var decoder = new ProtoDecoder(content);
         while (!decoder.IsAtEnd)

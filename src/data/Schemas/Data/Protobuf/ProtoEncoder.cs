@@ -15,7 +15,7 @@ internal sealed class ProtoEncoder : IDisposable
 
     public void WriteTag(int number, ProtoWire wire) => WriteVarint(((ulong)number << 3) | (ulong)wire);
 
-    public void WriteVarint(ulong value) => _length += EncodeVarint(value, Reserve(MaxVarintBytes));
+    public void WriteVarint(ulong value) => _length += EncodeVarint(value, ReserveBytes(MaxVarintBytes));
 
     /// <summary>A scalar in its encoding.</summary>
     public void WriteBits(ProtoWire wire, ulong bits)
@@ -26,12 +26,12 @@ internal sealed class ProtoEncoder : IDisposable
         }
         else if (wire == ProtoWire.Fixed32)
         {
-            BinaryPrimitives.WriteUInt32LittleEndian(Reserve(sizeof(uint)), (uint)bits);
+            BinaryPrimitives.WriteUInt32LittleEndian(ReserveBytes(sizeof(uint)), (uint)bits);
             _length += sizeof(uint);
         }
         else
         {
-            BinaryPrimitives.WriteUInt64LittleEndian(Reserve(sizeof(ulong)), bits);
+            BinaryPrimitives.WriteUInt64LittleEndian(ReserveBytes(sizeof(ulong)), bits);
             _length += sizeof(ulong);
         }
     }
@@ -44,21 +44,21 @@ internal sealed class ProtoEncoder : IDisposable
 
     public void WriteRaw(ReadOnlySpan<byte> content)
     {
-        content.CopyTo(Reserve(content.Length));
+        content.CopyTo(ReserveBytes(content.Length));
         _length += content.Length;
     }
 
     /// <summary>Starts a length-delimited value.</summary>
-    /// <returns>The position to pass to <see cref="End"/>.</returns>
-    public int Begin()
+    /// <returns>The position to pass to <see cref="EndDelimited"/>.</returns>
+    public int BeginDelimited()
     {
         // Most lengths take one byte.
-        Reserve(1);
+        ReserveBytes(1);
         _length++;
         return _length;
     }
 
-    public void End(int start)
+    public void EndDelimited(int start)
     {
         var length = _length - start;
         var prefixBytes = 1;
@@ -70,7 +70,7 @@ internal sealed class ProtoEncoder : IDisposable
         if (prefixBytes > 1)
         {
             // Only one byte was left for the length, so the content has to move.
-            Reserve(prefixBytes - 1);
+            ReserveBytes(prefixBytes - 1);
             _buffer.AsSpan(start, length).CopyTo(_buffer.AsSpan(start + prefixBytes - 1));
         }
 
@@ -97,7 +97,7 @@ internal sealed class ProtoEncoder : IDisposable
         return length;
     }
 
-    private Span<byte> Reserve(int length)
+    private Span<byte> ReserveBytes(int length)
     {
         if (_buffer.Length - _length < length)
         {

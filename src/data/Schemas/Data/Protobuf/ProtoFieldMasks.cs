@@ -11,19 +11,19 @@ internal static class ProtoFieldMasks
     private const int PathsField = 1;
 
     /// <exception cref="FormatException">A path cannot be written in this form.</exception>
-    public static string TextOf(ProtoShape shape, ReadOnlySpan<byte> data, int depth)
+    public static string FormatPaths(ProtoShape shape, ReadOnlySpan<byte> data, int depth)
     {
         using var occurrences = ProtoOccurrences.Find(shape, data, depth);
         var text = new StringBuilder();
         for (var i = 0; i < occurrences.Count; i++)
         {
-            var decoder = new ProtoDecoder(data, occurrences.StartOf(i));
+            var decoder = new ProtoDecoder(data, occurrences.GetTagStart(i));
             decoder.TryReadTag(out var number, out var wire);
             decoder.TryReadContent(number, wire, depth, out var content);
             var path = Encoding.UTF8.GetString(content);
-            var name = ProtoDescriptors.JsonNameOf(path);
+            var name = ProtoDescriptors.ToJsonName(path);
             // Refuse a path that would be read back as a different path.
-            if (PathOf(name) != path || path.Contains(',', StringComparison.Ordinal))
+            if (ToSnakeCase(name) != path || path.Contains(',', StringComparison.Ordinal))
             {
                 throw new FormatException($"The path '{path}' has no form in JSON.");
             }
@@ -55,10 +55,10 @@ internal static class ProtoFieldMasks
             }
 
             to.WriteTag(PathsField, ProtoWire.Length);
-            to.WriteContent(Encoding.UTF8.GetBytes(PathOf(name)));
+            to.WriteContent(Encoding.UTF8.GetBytes(ToSnakeCase(name)));
         }
     }
 
-    private static string PathOf(string name) =>
+    private static string ToSnakeCase(string name) =>
         string.Concat(name.Select(c => char.IsAsciiLetterUpper(c) ? $"_{char.ToLowerInvariant(c)}" : c.ToString()));
 }

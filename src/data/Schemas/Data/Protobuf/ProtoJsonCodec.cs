@@ -41,13 +41,13 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
             switch (shape.Form)
             {
                 case ProtoForm.Timestamp:
-                    ProtoTimes.WriteTimestamp(encoder, TextOf(shape, json));
+                    ProtoTimes.WriteTimestamp(encoder, RequireString(shape, json));
                     break;
                 case ProtoForm.Duration:
-                    ProtoTimes.WriteDuration(encoder, TextOf(shape, json));
+                    ProtoTimes.WriteDuration(encoder, RequireString(shape, json));
                     break;
                 case ProtoForm.FieldMask:
-                    ProtoFieldMasks.Write(encoder, TextOf(shape, json));
+                    ProtoFieldMasks.Write(encoder, RequireString(shape, json));
                     break;
                 case ProtoForm.OnlyField:
                     WriteField(shape.Fields[0], json, depth);
@@ -75,14 +75,14 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
             _ => 6,
         };
 
-        private static string TextOf(ProtoShape shape, JsonElement json)
+        private static string RequireString(ProtoShape shape, JsonElement json)
         {
             if (json.ValueKind != JsonValueKind.String)
             {
                 throw new FormatException($"{JsonValues.Describe(json)} is no value of the type '{shape.Name}'.");
             }
 
-            return JsonValues.TextOf(json);
+            return JsonValues.GetString(json);
         }
 
         private void WriteAny(JsonElement json, int depth)
@@ -102,13 +102,13 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
                 throw new FormatException("A message of any type has no '@type' that is a string.");
             }
 
-            var url = JsonValues.TextOf(typeName);
+            var url = JsonValues.GetString(typeName);
             encoder.WriteTag(ProtoAny.TypeUrlField, ProtoWire.Length);
-            encoder.WriteContent(JsonValues.Utf8Of(typeName));
+            encoder.WriteContent(JsonValues.GetUtf8(typeName));
             var lengthWithoutValue = encoder.Written.Length;
             encoder.WriteTag(ProtoAny.ValueField, ProtoWire.Length);
-            var start = encoder.Begin();
-            var type = ProtoAny.Find(shapes, url);
+            var start = encoder.BeginDelimited();
+            var type = ProtoAny.FindShape(shapes, url);
             if (type is { Form: ProtoForm.Fields })
             {
                 WriteFields(type, json, depth + 1, name => name == "@type" ? JsonMembers.SkippedMember : type.Find(name));
@@ -125,7 +125,7 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
             }
             else
             {
-                encoder.End(start);
+                encoder.EndDelimited(start);
             }
         }
 
@@ -141,7 +141,7 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
             path.Enter("value");
             if (type == null)
             {
-                encoder.WriteRaw(BytesOf(value));
+                encoder.WriteRaw(DecodeBase64(value));
             }
             else
             {
@@ -158,12 +158,12 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
                 throw new FormatException($"{JsonValues.Describe(json)} is no message '{shape.Name}'.");
             }
 
-            using var members = JsonMembers.Order(json, shape.Name, findField);
+            using var members = JsonMembers.SortByField(json, shape.Name, findField);
             var requiredFieldsPresent = 0;
             var usedOneOfs = shape.HasOneOfs ? new HashSet<int>() : null;
             for (var i = 0; i < members.Count; i++)
             {
-                var field = shape.Fields[members.PositionOf(i)];
+                var field = shape.Fields[members.GetFieldPosition(i)];
                 if (members[i].ValueKind == JsonValueKind.Null && !CanHoldNull(field))
                 {
                     // Null means that the field is not set.
@@ -226,7 +226,7 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
             if (field.IsPacked)
             {
                 encoder.WriteTag(field.Number, ProtoWire.Length);
-                start = encoder.Begin();
+                start = encoder.BeginDelimited();
             }
 
             var index = 0;
@@ -247,7 +247,7 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
 
             if (field.IsPacked)
             {
-                encoder.End(start);
+                encoder.EndDelimited(start);
             }
         }
 
@@ -262,13 +262,13 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
             var valueField = field.Message.Fields[1];
             foreach (var member in json.EnumerateObject())
             {
-                var key = JsonValues.NameOf(member);
+                var key = JsonValues.GetMemberName(member);
                 path.Enter(key);
                 encoder.WriteTag(field.Number, ProtoWire.Length);
-                var start = encoder.Begin();
+                var start = encoder.BeginDelimited();
                 WriteMapKey(keyField, key);
                 WriteValue(valueField, member.Value, depth + 1, isWrittenAlways: true);
-                encoder.End(start);
+                encoder.EndDelimited(start);
                 path.Leave();
             }
         }
@@ -303,7 +303,7 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
             }
             else
             {
-                var content = field.Kind == ProtoKind.Bytes ? BytesOf(json) : RequireUtf8String(json);
+                var content = field.Kind == ProtoKind.Bytes ? DecodeBase64(json) : RequireUtf8String(json);
                 if (content.Length > 0 || isWrittenAlways)
                 {
                     encoder.WriteTag(field.Number, ProtoWire.Length);
@@ -323,9 +323,9 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
                 return;
             }
 
-            var start = encoder.Begin();
+            var start = encoder.BeginDelimited();
             Write(shape, json, depth);
-            encoder.End(start);
+            encoder.EndDelimited(start);
         }
 
         private static ReadOnlySpan<byte> RequireUtf8String(JsonElement json)
@@ -335,18 +335,18 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
                 throw new FormatException($"{JsonValues.Describe(json)} is no string.");
             }
 
-            return JsonValues.Utf8Of(json);
+            return JsonValues.GetUtf8(json);
         }
 
         /// <summary>Base64 in its usual or its URL alphabet, with or without padding.</summary>
-        private static ReadOnlySpan<byte> BytesOf(JsonElement json)
+        private static ReadOnlySpan<byte> DecodeBase64(JsonElement json)
         {
             if (json.ValueKind != JsonValueKind.String)
             {
                 throw new FormatException($"{JsonValues.Describe(json)} is no string in base64.");
             }
 
-            var text = JsonValues.TextOf(json).TrimEnd('=').Replace('-', '+').Replace('_', '/');
+            var text = JsonValues.GetString(json).TrimEnd('=').Replace('-', '+').Replace('_', '/');
             try
             {
                 var paddedLength = (text.Length + 3) / 4 * 4;

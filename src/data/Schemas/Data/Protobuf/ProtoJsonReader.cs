@@ -30,7 +30,7 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
 
     private readonly ref struct Value(ProtoShapes shapes, Utf8JsonWriter json, DataPath path, bool showsDefaults)
     {
-        private readonly long _limit = JsonValues.LimitOf(json);
+        private readonly long _outputLimit = JsonValues.GetOutputLimit(json);
 
         public void Read(ProtoShape shape, ReadOnlySpan<byte> data, int depth)
         {
@@ -39,20 +39,20 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
                 throw new FormatException($"Messages are nested more than {ProtoDecoder.MaxDepth} levels deep.");
             }
 
-            JsonValues.CheckLimit(json, _limit);
+            JsonValues.CheckLimit(json, _outputLimit);
             switch (shape.Form)
             {
                 case ProtoForm.Timestamp:
-                    json.WriteStringValue(ProtoTimes.TimestampOf(data));
+                    json.WriteStringValue(ProtoTimes.FormatTimestamp(data));
                     break;
                 case ProtoForm.Duration:
-                    json.WriteStringValue(ProtoTimes.DurationOf(data));
+                    json.WriteStringValue(ProtoTimes.FormatDuration(data));
                     break;
                 case ProtoForm.FieldMask:
-                    json.WriteStringValue(ProtoFieldMasks.TextOf(shape, data, depth));
+                    json.WriteStringValue(ProtoFieldMasks.FormatPaths(shape, data, depth));
                     break;
                 case ProtoForm.OnlyField or ProtoForm.AnyJson:
-                    ReadOne(shape, data, depth);
+                    ReadSingleFieldMessage(shape, data, depth);
                     break;
                 case ProtoForm.Any:
                     ReadAny(data, depth);
@@ -66,12 +66,12 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
         }
 
         /// <summary>Reads a message whose JSON is the JSON of its only field, or of the one field that is set.</summary>
-        private void ReadOne(ProtoShape shape, ReadOnlySpan<byte> data, int depth)
+        private void ReadSingleFieldMessage(ProtoShape shape, ReadOnlySpan<byte> data, int depth)
         {
             using var occurrences = ProtoOccurrences.Find(shape, data, depth);
             if (occurrences.Count > 0)
             {
-                ReadField(shape.Fields[occurrences.FieldAt(0)], data, occurrences, 0, occurrences.Count, depth);
+                ReadField(shape.Fields[occurrences.GetFieldPosition(0)], data, occurrences, 0, occurrences.Count, depth);
             }
             else if (shape.Form == ProtoForm.OnlyField)
             {
@@ -91,7 +91,7 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             if (url.Length > 0)
             {
                 json.WriteString("@type", url);
-                if (ProtoAny.Find(shapes, url) is not { } type)
+                if (ProtoAny.FindShape(shapes, url) is not { } type)
                 {
                     JsonValues.CheckLength(value.Length);
                     json.WriteBase64String("value", value);
@@ -118,7 +118,7 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             while (next < occurrences.Count || alwaysWritten.Length > 0)
             {
                 // Merge the fields in the data with the fields that are always written. Both lists are sorted by position.
-                var position = occurrences.FieldAt(next);
+                var position = occurrences.GetFieldPosition(next);
                 if (alwaysWritten.Length > 0 && alwaysWritten[0].Position <= position)
                 {
                     var field = alwaysWritten[0];
@@ -131,7 +131,7 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
                 }
 
                 var first = next;
-                while (occurrences.FieldAt(next) == position)
+                while (occurrences.GetFieldPosition(next) == position)
                 {
                     next++;
                 }
@@ -198,14 +198,14 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
                 var merged = new List<byte>();
                 for (; from < to; from++)
                 {
-                    merged.AddRange(ContentAt(field, data, occurrences.StartOf(from), depth));
+                    merged.AddRange(ReadContentAt(field, data, occurrences.GetTagStart(from), depth));
                 }
 
                 ReadMessage(field, System.Runtime.InteropServices.CollectionsMarshal.AsSpan(merged), depth);
             }
             else
             {
-                ReadValue(field, data, occurrences.StartOf(to - 1), depth);
+                ReadValue(field, data, occurrences.GetTagStart(to - 1), depth);
             }
         }
 
@@ -215,17 +215,17 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             var index = 0;
             for (; from < to; from++)
             {
-                JsonValues.CheckLimit(json, _limit);
+                JsonValues.CheckLimit(json, _outputLimit);
                 path.Enter(index++);
-                var decoder = new ProtoDecoder(data, occurrences.StartOf(from));
+                var decoder = new ProtoDecoder(data, occurrences.GetTagStart(from));
                 decoder.TryReadTag(out _, out var wire);
                 if (field.IsScalar && wire == ProtoWire.Length)
                 {
-                    ReadPacked(field, ContentAt(field, data, occurrences.StartOf(from), depth));
+                    ReadPacked(field, ReadContentAt(field, data, occurrences.GetTagStart(from), depth));
                 }
                 else
                 {
-                    ReadValue(field, data, occurrences.StartOf(from), depth);
+                    ReadValue(field, data, occurrences.GetTagStart(from), depth);
                 }
 
                 path.Leave();
@@ -261,20 +261,20 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             var lastEntryByKey = new Dictionary<string, int>();
             for (var i = from; i < to; i++)
             {
-                var entry = ContentAt(field, data, occurrences.StartOf(i), depth);
-                lastEntryByKey[KeyOf(field, entry, keyField, depth)] = i;
+                var entry = ReadContentAt(field, data, occurrences.GetTagStart(i), depth);
+                lastEntryByKey[ReadMapKey(field, entry, keyField, depth)] = i;
             }
 
             json.WriteStartObject();
             foreach (var (key, i) in lastEntryByKey)
             {
-                JsonValues.CheckLimit(json, _limit);
+                JsonValues.CheckLimit(json, _outputLimit);
                 JsonValues.CheckLength(key.Length);
                 path.Enter(key);
                 json.WritePropertyName(key);
-                var entry = ContentAt(field, data, occurrences.StartOf(i), depth);
+                var entry = ReadContentAt(field, data, occurrences.GetTagStart(i), depth);
                 using var members = ProtoOccurrences.Find(field.Message, entry, depth + 1);
-                var firstValue = FirstValue(members);
+                var firstValue = CountKeyOccurrences(members);
                 if (firstValue < members.Count)
                 {
                     ReadField(valueField, entry, members, firstValue, members.Count, depth + 1);
@@ -295,10 +295,10 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
         }
 
         /// <summary>The key is the first field of a map's entry, so its occurrences come before the value's.</summary>
-        private static int FirstValue(ProtoOccurrences members)
+        private static int CountKeyOccurrences(ProtoOccurrences members)
         {
             var count = 0;
-            while (members.FieldAt(count) == 0)
+            while (members.GetFieldPosition(count) == 0)
             {
                 count++;
             }
@@ -306,44 +306,44 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             return count;
         }
 
-        private static string KeyOf(ProtoFieldShape field, ReadOnlySpan<byte> entry, ProtoFieldShape keyField, int depth)
+        private static string ReadMapKey(ProtoFieldShape field, ReadOnlySpan<byte> entry, ProtoFieldShape keyField, int depth)
         {
             using var members = ProtoOccurrences.Find(field.Message!, entry, depth + 1);
-            var keyCount = FirstValue(members);
+            var keyCount = CountKeyOccurrences(members);
             if (keyCount == 0)
             {
                 // A missing key has its type's default.
-                return keyField.Kind == ProtoKind.String ? "" : ProtoScalars.TextOf(keyField, 0);
+                return keyField.Kind == ProtoKind.String ? "" : ProtoScalars.FormatAsString(keyField, 0);
             }
 
-            var lastKeyStart = members.StartOf(keyCount - 1);
+            var lastKeyStart = members.GetTagStart(keyCount - 1);
             if (keyField.Kind == ProtoKind.String)
             {
-                return System.Text.Encoding.UTF8.GetString(TextAt(keyField, entry, lastKeyStart, depth));
+                return System.Text.Encoding.UTF8.GetString(ReadTextAt(keyField, entry, lastKeyStart, depth));
             }
 
-            return ProtoScalars.TextOf(keyField, BitsAt(entry, lastKeyStart));
+            return ProtoScalars.FormatAsString(keyField, ReadBitsAt(entry, lastKeyStart));
         }
 
         private void ReadValue(ProtoFieldShape field, ReadOnlySpan<byte> data, int tagStart, int depth)
         {
             if (field.IsMessage)
             {
-                ReadMessage(field, ContentAt(field, data, tagStart, depth), depth);
+                ReadMessage(field, ReadContentAt(field, data, tagStart, depth), depth);
             }
             else if (field.Kind == ProtoKind.String)
             {
-                JsonValues.WriteText(json, TextAt(field, data, tagStart, depth));
+                JsonValues.WriteText(json, ReadTextAt(field, data, tagStart, depth));
             }
             else if (field.Kind == ProtoKind.Bytes)
             {
-                var content = ContentAt(field, data, tagStart, depth);
+                var content = ReadContentAt(field, data, tagStart, depth);
                 JsonValues.CheckLength(content.Length);
                 json.WriteBase64StringValue(content);
             }
             else
             {
-                ProtoScalars.Write(json, field, BitsAt(data, tagStart));
+                ProtoScalars.Write(json, field, ReadBitsAt(data, tagStart));
             }
         }
 
@@ -353,9 +353,9 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             Read(shape, content, depth + 1);
         }
 
-        private static ReadOnlySpan<byte> TextAt(ProtoFieldShape field, ReadOnlySpan<byte> data, int tagStart, int depth)
+        private static ReadOnlySpan<byte> ReadTextAt(ProtoFieldShape field, ReadOnlySpan<byte> data, int tagStart, int depth)
         {
-            var text = ContentAt(field, data, tagStart, depth);
+            var text = ReadContentAt(field, data, tagStart, depth);
             if (!Utf8.IsValid(text))
             {
                 throw new FormatException("The string is not in UTF-8.");
@@ -364,7 +364,7 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             return text;
         }
 
-        private static ulong BitsAt(ReadOnlySpan<byte> data, int tagStart)
+        private static ulong ReadBitsAt(ReadOnlySpan<byte> data, int tagStart)
         {
             var decoder = new ProtoDecoder(data, tagStart);
             decoder.TryReadTag(out _, out var wire);
@@ -372,7 +372,7 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             return bits;
         }
 
-        private static ReadOnlySpan<byte> ContentAt(ProtoFieldShape field, ReadOnlySpan<byte> data, int tagStart, int depth)
+        private static ReadOnlySpan<byte> ReadContentAt(ProtoFieldShape field, ReadOnlySpan<byte> data, int tagStart, int depth)
         {
             var decoder = new ProtoDecoder(data, tagStart);
             decoder.TryReadTag(out _, out var wire);

@@ -8,11 +8,11 @@ internal readonly struct ProtoOccurrences : IDisposable
     // Each occurrence is packed into one number, so that one sort orders by field and then by place in the data:
     //   bits 63-32  the field's position in the message
     //   bits 31-0   the start of its tag in the data
-    private readonly long[] _found;
+    private readonly long[] _occurrences;
 
     private ProtoOccurrences(long[] occurrences, int count)
     {
-        _found = occurrences;
+        _occurrences = occurrences;
         Count = count;
     }
 
@@ -57,7 +57,7 @@ internal readonly struct ProtoOccurrences : IDisposable
 
         if (shape.HasOneOfs && count > 1)
         {
-            count = KeepLastOfOneOfs(shape, occurrences, count);
+            count = RemoveClearedOneOfMembers(shape, occurrences, count);
         }
 
         if (!isOrdered)
@@ -69,18 +69,18 @@ internal readonly struct ProtoOccurrences : IDisposable
     }
 
     /// <summary>The field position of an occurrence; <see cref="int.MaxValue"/> after the last occurrence.</summary>
-    public int FieldAt(int index) => index < Count ? (int)(_found[index] >> 32) : int.MaxValue;
+    public int GetFieldPosition(int index) => index < Count ? (int)(_occurrences[index] >> 32) : int.MaxValue;
 
     /// <summary>The place in the data at which the tag of an occurrence starts.</summary>
-    public int StartOf(int index) => (int)_found[index];
+    public int GetTagStart(int index) => (int)_occurrences[index];
 
-    public void Dispose() => ArrayPool<long>.Shared.Return(_found);
+    public void Dispose() => ArrayPool<long>.Shared.Return(_occurrences);
 
     /// <summary>
     /// Setting a member of a oneof clears the other members. A member that is set again later does not get its earlier content back.
     /// </summary>
     /// <returns>The number of occurrences that remain, at the start of the array.</returns>
-    private static int KeepLastOfOneOfs(ProtoShape shape, long[] occurrences, int count)
+    private static int RemoveClearedOneOfMembers(ProtoShape shape, long[] occurrences, int count)
     {
         const int allEarlierCleared = -1;
         Dictionary<int, int>? lastMemberByOneOf = null;

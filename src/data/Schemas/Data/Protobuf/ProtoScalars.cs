@@ -6,7 +6,7 @@ namespace Milena.Schemas;
 /// <summary>Converts numbers, booleans and enums between JSON and their up to 64 bits on the wire.</summary>
 internal static class ProtoScalars
 {
-    private const NumberStyles Decimal = NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent;
+    private const NumberStyles DecimalStyle = NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent;
 
     public static void Write(Utf8JsonWriter json, ProtoFieldShape field, ulong bits)
     {
@@ -24,18 +24,18 @@ internal static class ProtoScalars
             case ProtoKind.Enum when field.Enum!.IsNull:
                 json.WriteNullValue();
                 break;
-            case ProtoKind.Enum when field.Enum!.NameOf((int)bits) is { } name:
+            case ProtoKind.Enum when field.Enum!.FindName((int)bits) is { } name:
                 json.WriteStringValue(name);
                 break;
             case ProtoKind.Int64 or ProtoKind.SInt64 or ProtoKind.SFixed64 or ProtoKind.UInt64 or ProtoKind.Fixed64:
                 // Write 64-bit integers as strings, because programs that read every number as a double would change them.
-                json.WriteStringValue(TextOf(field, bits));
+                json.WriteStringValue(FormatAsString(field, bits));
                 break;
             case ProtoKind.UInt32 or ProtoKind.Fixed32:
                 json.WriteNumberValue((uint)bits);
                 break;
             case ProtoKind.SInt32:
-                json.WriteNumberValue(Unzigzag32(bits));
+                json.WriteNumberValue(DecodeZigzag32(bits));
                 break;
             default:
                 json.WriteNumberValue((int)bits);
@@ -44,11 +44,11 @@ internal static class ProtoScalars
     }
 
     /// <summary>Formats an integer or a boolean as a string, as for the key of a map.</summary>
-    public static string TextOf(ProtoFieldShape field, ulong bits) => field.Kind switch
+    public static string FormatAsString(ProtoFieldShape field, ulong bits) => field.Kind switch
     {
         ProtoKind.Bool => bits != 0 ? "true" : "false",
         ProtoKind.Int32 or ProtoKind.SFixed32 => ((int)bits).ToString(CultureInfo.InvariantCulture),
-        ProtoKind.SInt32 => Unzigzag32(bits).ToString(CultureInfo.InvariantCulture),
+        ProtoKind.SInt32 => DecodeZigzag32(bits).ToString(CultureInfo.InvariantCulture),
         ProtoKind.Int64 or ProtoKind.SFixed64 => ((long)bits).ToString(CultureInfo.InvariantCulture),
         ProtoKind.SInt64 => DecodeZigzag64(bits).ToString(CultureInfo.InvariantCulture),
         ProtoKind.UInt32 or ProtoKind.Fixed32 => ((uint)bits).ToString(CultureInfo.InvariantCulture),
@@ -61,10 +61,10 @@ internal static class ProtoScalars
         JsonValueKind.True when field.Kind == ProtoKind.Bool => 1UL,
         JsonValueKind.False when field.Kind == ProtoKind.Bool => 0UL,
         JsonValueKind.Null when field.Enum?.IsNull == true => 0,
-        JsonValueKind.Number when field.Kind != ProtoKind.Bool && TryParse(field, json.GetRawText(), out var bits) => bits,
-        JsonValueKind.String when field.Kind == ProtoKind.Enum && field.Enum!.TryFind(JsonValues.TextOf(json), out var number) => (ulong)number,
+        JsonValueKind.Number when field.Kind != ProtoKind.Bool && TryParseNumber(field, json.GetRawText(), out var bits) => bits,
+        JsonValueKind.String when field.Kind == ProtoKind.Enum && field.Enum!.TryFind(JsonValues.GetString(json), out var number) => (ulong)number,
         JsonValueKind.String when field.Kind is not (ProtoKind.Bool or ProtoKind.Enum)
-            && TryParse(field, JsonValues.TextOf(json), out var bits) => bits,
+            && TryParseNumber(field, JsonValues.GetString(json), out var bits) => bits,
         _ => throw new FormatException(
             $"{JsonValues.Describe(json)} is no value of the type '{field.Enum?.Name ?? field.Kind.ToString().ToLowerInvariant()}'."),
     };
@@ -75,12 +75,12 @@ internal static class ProtoScalars
     {
         "true" when field.Kind == ProtoKind.Bool => 1,
         "false" when field.Kind == ProtoKind.Bool => 0,
-        _ when field.Kind != ProtoKind.Bool && TryParse(field, text, out var bits) => bits,
+        _ when field.Kind != ProtoKind.Bool && TryParseNumber(field, text, out var bits) => bits,
         _ => throw new FormatException($"The key '{text}' is none of the type '{field.Kind.ToString().ToLowerInvariant()}'."),
     };
 
     /// <summary>Parses a default from the schema. Returns 0 for an invalid default, because registered schemas are not checked again.</summary>
-    public static ulong DefaultOf(ProtoFieldShape field, string word)
+    public static ulong ParseDefault(ProtoFieldShape field, string word)
     {
         if (word == "true")
         {
@@ -102,10 +102,10 @@ internal static class ProtoScalars
             };
         }
 
-        return TryParse(field, word, out var bits) ? bits : 0;
+        return TryParseNumber(field, word, out var bits) ? bits : 0;
     }
 
-    private static bool TryParse(ProtoFieldShape field, string text, out ulong bits)
+    private static bool TryParseNumber(ProtoFieldShape field, string text, out ulong bits)
     {
         bits = 0;
         if (field.Kind is ProtoKind.Double or ProtoKind.Float)
@@ -114,8 +114,8 @@ internal static class ProtoScalars
         }
 
         // JSON may write whole numbers as 1.0 or 1e3, so parse a decimal. Its 28 digits are enough for every integer type.
-        if (!decimal.TryParse(text, Decimal, CultureInfo.InvariantCulture, out var number) || number != decimal.Truncate(number)
-            || !IsWithin(field.Kind, number))
+        if (!decimal.TryParse(text, DecimalStyle, CultureInfo.InvariantCulture, out var number) || number != decimal.Truncate(number)
+            || !IsInRange(field.Kind, number))
         {
             return false;
         }
@@ -129,7 +129,7 @@ internal static class ProtoScalars
         return true;
     }
 
-    private static bool IsWithin(ProtoKind kind, decimal number) => kind switch
+    private static bool IsInRange(ProtoKind kind, decimal number) => kind switch
     {
         ProtoKind.Int64 or ProtoKind.SInt64 or ProtoKind.SFixed64 => number is >= long.MinValue and <= long.MaxValue,
         ProtoKind.UInt64 or ProtoKind.Fixed64 => number is >= 0 and <= ulong.MaxValue,
@@ -140,7 +140,7 @@ internal static class ProtoScalars
     private static bool TryParseFloating(ProtoKind kind, string text, out ulong bits)
     {
         var isNamed = text is "NaN" or "Infinity" or "-Infinity";
-        var isValid = double.TryParse(text, Decimal, CultureInfo.InvariantCulture, out var number);
+        var isValid = double.TryParse(text, DecimalStyle, CultureInfo.InvariantCulture, out var number);
         if (isValid && !isNamed)
         {
             isValid = double.IsFinite(number) && char.IsAsciiDigit(text[^1]);
@@ -158,7 +158,7 @@ internal static class ProtoScalars
             return false;
         }
 
-        var single = float.Parse(text, Decimal, CultureInfo.InvariantCulture);
+        var single = float.Parse(text, DecimalStyle, CultureInfo.InvariantCulture);
         bits = BitConverter.SingleToUInt32Bits(single);
         return isNamed || float.IsFinite(single);
     }
@@ -167,5 +167,5 @@ internal static class ProtoScalars
 
     private static long DecodeZigzag64(ulong bits) => (long)(bits >> 1) ^ -(long)(bits & 1);
 
-    private static int Unzigzag32(ulong bits) => (int)((uint)bits >> 1) ^ -(int)(bits & 1);
+    private static int DecodeZigzag32(ulong bits) => (int)((uint)bits >> 1) ^ -(int)(bits & 1);
 }

@@ -138,7 +138,7 @@ internal sealed class ProtoEnumShape(string name, ProtoEnum type)
     /// <summary>The constants, in the order of the schema.</summary>
     public IReadOnlyCollection<string> Names => _numbers.Keys;
 
-    public string? NameOf(int number) => _names.GetValueOrDefault(number);
+    public string? FindName(int number) => _names.GetValueOrDefault(number);
 
     public bool TryFind(string constant, out int number) => _numbers.TryGetValue(constant, out number);
 }

@@ -31,17 +31,17 @@ internal sealed class ProtoShapes(ProtoTypes types)
     private readonly ConcurrentDictionary<ProtoMessage, ProtoShape> _shapes = new(ReferenceEqualityComparer.Instance);
 
     /// <param name="message">A message of the schema's own file.</param>
-    public ProtoShape Of(ProtoMessage message) => _shapes.TryGetValue(message, out var shape) ? shape : Of(types.TypeOf(message));
+    public ProtoShape GetOrCreateShape(ProtoMessage message) => _shapes.TryGetValue(message, out var shape) ? shape : GetOrCreateShape(types.GetMessageType(message));
 
     /// <param name="name">The full name, including the package.</param>
-    public ProtoShape? Find(string name) => FindType(name, null) is { Message: not null } type ? Of(type) : null;
+    public ProtoShape? Find(string name) => FindType(name, null) is { Message: not null } type ? GetOrCreateShape(type) : null;
 
-    private ProtoShape Of(ProtoType type) =>
+    private ProtoShape GetOrCreateShape(ProtoType type) =>
         _shapes.GetOrAdd(type.Message!, (_, type) => CreateShape(type), type);
 
-    private ProtoShape CreateShape(ProtoType type) => new(type.FullName, FormOf(type), () => FieldsOf(type))
+    private ProtoShape CreateShape(ProtoType type) => new(type.FullName, GetJsonForm(type), () => CreateFieldShapes(type))
     {
-        Rules = RulesOf(type.Message!.Options, "(confluent.message_meta)"),
+        Rules = ReadRules(type.Message!.Options, "(confluent.message_meta)"),
     };
 
     /// <remarks>Also finds well-known types that the schema does not import, because Protobuf's own files use each other's types.</remarks>
@@ -56,7 +56,7 @@ internal sealed class ProtoShapes(ProtoTypes types)
     /// A schema may bring its own files with the names of Protobuf's well-known types. Their messages get a special JSON form only if
     /// they have the same fields.
     /// </remarks>
-    private static ProtoForm FormOf(ProtoType type)
+    private static ProtoForm GetJsonForm(ProtoType type)
     {
         if (!Forms.TryGetValue(type.FullName, out var form))
         {
@@ -64,11 +64,11 @@ internal sealed class ProtoShapes(ProtoTypes types)
         }
 
         var wellKnown = ProtoDescriptors.WellKnownTypes.Find(type.FullName, null)?.Message;
-        var hasSameFields = wellKnown is not null && Signature(wellKnown).SequenceEqual(Signature(type.Message!));
+        var hasSameFields = wellKnown is not null && GetFieldSignatures(wellKnown).SequenceEqual(GetFieldSignatures(type.Message!));
         return hasSameFields ? form : ProtoForm.Fields;
     }
 
-    private static IEnumerable<(int Number, bool IsRepeated, string? KeyType, string? ScalarType)> Signature(
+    private static IEnumerable<(int Number, bool IsRepeated, string? KeyType, string? ScalarType)> GetFieldSignatures(
         ProtoMessage message)
     {
         foreach (var field in message.AllFields.OrderBy(field => field.Number))
@@ -78,32 +78,32 @@ internal sealed class ProtoShapes(ProtoTypes types)
         }
     }
 
-    private IEnumerable<ProtoFieldShape> FieldsOf(ProtoType type)
+    private IEnumerable<ProtoFieldShape> CreateFieldShapes(ProtoType type)
     {
         foreach (var field in type.Message!.Fields)
         {
-            yield return FieldOf(type, field, NoOneOf);
+            yield return CreateFieldShape(type, field, NoOneOf);
         }
 
         foreach (var (oneOfIndex, oneOf) in type.Message.OneOfs.Index())
         {
             foreach (var field in oneOf.Fields)
             {
-                yield return FieldOf(type, field, oneOfIndex);
+                yield return CreateFieldShape(type, field, oneOfIndex);
             }
         }
     }
 
-    private ProtoFieldShape FieldOf(ProtoType owner, ProtoField field, int oneOf)
+    private ProtoFieldShape CreateFieldShape(ProtoType owner, ProtoField field, int oneOf)
     {
         if (field.KeyType is { } keyType)
         {
             return CreateMapFieldShape(owner, field, keyType);
         }
 
-        var (kind, message, constants) = TypeOf(owner, field);
+        var (kind, message, constants) = ResolveFieldType(owner, field);
         var isRepeated = field.Label == "repeated";
-        var presence = FeatureOf(owner.File, field, "field_presence");
+        var presence = FindFeature(owner.File, field, "field_presence");
         var declaresPresence = oneOf >= 0 || field.Label != null;
         var inheritsPresence = owner.File is { Syntax: not "proto3" } && presence != "IMPLICIT";
         var hasPresence = !isRepeated && (declaresPresence || inheritsPresence);
@@ -113,7 +113,7 @@ internal sealed class ProtoShapes(ProtoTypes types)
         var isProto2 = owner.File?.Syntax is null or "proto2";
         var isOptionalAfterProto2 = hasPresence && !isProto2;
         var showsSingularDefault = kind < ProtoKind.Message && oneOf < 0 && !isOptionalAfterProto2;
-        var shape = new ProtoFieldShape(field.Name, JsonNameOf(field), field.Number, kind)
+        var shape = new ProtoFieldShape(field.Name, GetJsonName(field), field.Number, kind)
         {
             Message = message,
             Enum = constants,
@@ -123,8 +123,8 @@ internal sealed class ProtoShapes(ProtoTypes types)
             HasPresence = hasPresence,
             ShowsDefault = isRepeated || showsSingularDefault,
             OneOf = oneOf,
-            Tags = TagsOf(field.Options),
-            Rules = RulesOf(field.Options, ProtoNames.MetaOption),
+            Tags = ReadTags(field.Options),
+            Rules = ReadRules(field.Options, ProtoNames.MetaOption),
         };
         return ApplyDefault(shape, FindOptionValue(field, "default"));
     }
@@ -141,7 +141,7 @@ internal sealed class ProtoShapes(ProtoTypes types)
             return shape with { DefaultText = declaredDefault.Text ?? "" };
         }
 
-        return shape with { Default = ProtoScalars.DefaultOf(shape, declaredDefault.Word ?? "") };
+        return shape with { Default = ProtoScalars.ParseDefault(shape, declaredDefault.Word ?? "") };
     }
 
     /// <summary>
@@ -151,27 +151,27 @@ internal sealed class ProtoShapes(ProtoTypes types)
     {
         var entry = new ProtoShape(
             $"{owner.FullName}.{field.Name}", ProtoForm.Fields, () => CreateMapEntryFields(owner, keyType, field.Type));
-        return new ProtoFieldShape(field.Name, JsonNameOf(field), field.Number, ProtoKind.Message)
+        return new ProtoFieldShape(field.Name, GetJsonName(field), field.Number, ProtoKind.Message)
         {
             Message = entry,
             IsRepeated = true,
             IsMap = true,
             ShowsDefault = true,
-            Tags = TagsOf(field.Options),
-            Rules = RulesOf(field.Options, ProtoNames.MetaOption),
+            Tags = ReadTags(field.Options),
+            Rules = ReadRules(field.Options, ProtoNames.MetaOption),
         };
     }
 
     private ProtoFieldShape[] CreateMapEntryFields(ProtoType owner, string keyType, string valueType)
     {
-        var value = FieldOf(owner, new ProtoField("optional", valueType, "value", 2, []), NoOneOf);
-        var key = FieldOf(owner, new ProtoField("optional", keyType, "key", 1, []), NoOneOf);
+        var value = CreateFieldShape(owner, new ProtoField("optional", valueType, "value", 2, []), NoOneOf);
+        var key = CreateFieldShape(owner, new ProtoField("optional", keyType, "key", 1, []), NoOneOf);
         // A missing message value counts as an empty message, which may lack required fields. Mark the value as
         // required, so that the checker leaves such an entry to the reader.
         return [key, value with { IsRequired = value.IsMessage }];
     }
 
-    private (ProtoKind Kind, ProtoShape? Message, ProtoEnumShape? Enum) TypeOf(ProtoType owner, ProtoField field)
+    private (ProtoKind Kind, ProtoShape? Message, ProtoEnumShape? Enum) ResolveFieldType(ProtoType owner, ProtoField field)
     {
         if (ProtoTypes.Scalars.Contains(field.Type))
         {
@@ -184,23 +184,23 @@ internal sealed class ProtoShapes(ProtoTypes types)
             return (ProtoKind.Enum, null, new ProtoEnumShape(type.FullName, type.Enum));
         }
 
-        var isGroup = field.Group != null || FeatureOf(owner.File, field, "message_encoding") == "DELIMITED";
+        var isGroup = field.Group != null || FindFeature(owner.File, field, "message_encoding") == "DELIMITED";
         var kind = isGroup ? ProtoKind.Group : ProtoKind.Message;
-        var message = type?.Message == null ? null : Of(type);
+        var message = type?.Message == null ? null : GetOrCreateShape(type);
         return (kind, message, null);
     }
 
-    private static IReadOnlyList<string> TagsOf(IReadOnlyList<ProtoOption> options) =>
-        [.. ListOf(options, ProtoNames.MetaOption, "tags").Select(tag => tag.Text).OfType<string>()];
+    private static IReadOnlyList<string> ReadTags(IReadOnlyList<ProtoOption> options) =>
+        [.. ReadRepeatedOptionMember(options, ProtoNames.MetaOption, "tags").Select(tag => tag.Text).OfType<string>()];
 
-    private static IReadOnlyList<FieldRule> RulesOf(IReadOnlyList<ProtoOption> options, string option) =>
-        [.. ListOf(options, option, "rules").Select(ReadRule)];
+    private static IReadOnlyList<FieldRule> ReadRules(IReadOnlyList<ProtoOption> options, string option) =>
+        [.. ReadRepeatedOptionMember(options, option, "rules").Select(ReadRule)];
 
     private static FieldRule ReadRule(ProtoValue rule) =>
         new(FindMember(rule, "name")?.Text, FindMember(rule, "doc")?.Text, FindMember(rule, "expr")?.Text);
 
     /// <summary>The items of an option's repeated member, which may be set one by one or as a list.</summary>
-    private static IEnumerable<ProtoValue> ListOf(IReadOnlyList<ProtoOption> options, string option, string list) => options
+    private static IEnumerable<ProtoValue> ReadRepeatedOptionMember(IReadOnlyList<ProtoOption> options, string option, string list) => options
         .SelectMany(protoOption => GetAssignedValues(protoOption, option, list))
         .SelectMany(value => value.Items ?? [value]);
 
@@ -221,8 +221,8 @@ internal sealed class ProtoShapes(ProtoTypes types)
         return [];
     }
 
-    private static JsonEncodedText JsonNameOf(ProtoField field) =>
-        JsonEncodedText.Encode(FindOptionValue(field, "json_name")?.Text ?? ProtoDescriptors.JsonNameOf(field.Name));
+    private static JsonEncodedText GetJsonName(ProtoField field) =>
+        JsonEncodedText.Encode(FindOptionValue(field, "json_name")?.Text ?? ProtoDescriptors.ToJsonName(field.Name));
 
     private static bool IsPacked(ProtoFile? file, ProtoField field)
     {
@@ -236,21 +236,21 @@ internal sealed class ProtoShapes(ProtoTypes types)
             return true;
         }
 
-        return file is { IsEdition: true } && FeatureOf(file, field, "repeated_field_encoding") != "EXPANDED";
+        return file is { IsEdition: true } && FindFeature(file, field, "repeated_field_encoding") != "EXPANDED";
     }
 
     /// <summary>The value of an edition's feature, from the field or else from the file; null for the edition's default.</summary>
-    private static string? FeatureOf(ProtoFile? file, ProtoField field, string feature)
+    private static string? FindFeature(ProtoFile? file, ProtoField field, string feature)
     {
         if (file is not { IsEdition: true })
         {
             return null;
         }
 
-        return ValueOf(field.Options, feature) ?? ValueOf(file.Content.Options, feature);
+        return FindFeatureInOptions(field.Options, feature) ?? FindFeatureInOptions(file.Content.Options, feature);
     }
 
-    private static string? ValueOf(IEnumerable<ProtoOption> options, string feature)
+    private static string? FindFeatureInOptions(IEnumerable<ProtoOption> options, string feature)
     {
         foreach (var option in options)
         {

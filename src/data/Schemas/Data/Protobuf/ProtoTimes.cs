@@ -19,25 +19,25 @@ internal static class ProtoTimes
     private const long MaxDuration = 315_576_000_000;
 
     /// <summary>The length of <c>2024-02-29T12:00:00</c>.</summary>
-    private const int SecondLength = 19;
+    private const int DateAndTimeLength = 19;
 
     /// <exception cref="FormatException">The value is out of range.</exception>
-    public static string TimestampOf(ReadOnlySpan<byte> data)
+    public static string FormatTimestamp(ReadOnlySpan<byte> data)
     {
-        var (seconds, nanos) = Read(data);
+        var (seconds, nanos) = ReadSecondsAndNanos(data);
         if (seconds is < MinTimestamp or > MaxTimestamp || nanos is < 0 or >= NanosPerSecond)
         {
             throw new FormatException(
                 $"The timestamp of {seconds} seconds and {nanos} nanoseconds is not between the years 1 and 9999.");
         }
 
-        return $"{DateTime.UnixEpoch.AddSeconds(seconds):yyyy-MM-dd'T'HH:mm:ss}{FractionOf(nanos)}Z";
+        return $"{DateTime.UnixEpoch.AddSeconds(seconds):yyyy-MM-dd'T'HH:mm:ss}{FormatFraction(nanos)}Z";
     }
 
-    /// <inheritdoc cref="TimestampOf"/>
-    public static string DurationOf(ReadOnlySpan<byte> data)
+    /// <inheritdoc cref="FormatTimestamp"/>
+    public static string FormatDuration(ReadOnlySpan<byte> data)
     {
-        var (seconds, nanos) = Read(data);
+        var (seconds, nanos) = ReadSecondsAndNanos(data);
         var isTooLong = seconds is < -MaxDuration or > MaxDuration;
         var hasTooManyNanos = nanos is <= -NanosPerSecond or >= NanosPerSecond;
         var hasOppositeSigns = Math.Sign(seconds) * Math.Sign(nanos) < 0;
@@ -47,7 +47,7 @@ internal static class ProtoTimes
         }
 
         var sign = seconds < 0 || nanos < 0 ? "-" : "";
-        return string.Create(CultureInfo.InvariantCulture, $"{sign}{Math.Abs(seconds)}{FractionOf(Math.Abs(nanos))}s");
+        return string.Create(CultureInfo.InvariantCulture, $"{sign}{Math.Abs(seconds)}{FormatFraction(Math.Abs(nanos))}s");
     }
 
     /// <exception cref="FormatException">The text is not a valid value.</exception>
@@ -58,7 +58,7 @@ internal static class ProtoTimes
             throw new FormatException($"'{text}' is no time like 2024-02-29T12:00:00Z.");
         }
 
-        Write(to, seconds, nanos);
+        WriteSecondsAndNanos(to, seconds, nanos);
     }
 
     /// <inheritdoc cref="WriteTimestamp"/>
@@ -70,7 +70,7 @@ internal static class ProtoTimes
         }
 
         var sign = text.StartsWith('-') ? -1 : 1;
-        Write(to, sign * seconds, sign * nanos);
+        WriteSecondsAndNanos(to, sign * seconds, sign * nanos);
     }
 
     private static bool TryParseTimestamp(string text, out long seconds, out int nanos)
@@ -78,15 +78,15 @@ internal static class ProtoTimes
         seconds = 0;
         nanos = 0;
         var zoneStart = text.AsSpan().LastIndexOfAny('Z', '+', '-');
-        if (zoneStart < SecondLength)
+        if (zoneStart < DateAndTimeLength)
         {
             return false;
         }
 
         var hasDateAndTime = DateTime.TryParseExact(
-            text[..SecondLength], "yyyy-MM-dd'T'HH:mm:ss", CultureInfo.InvariantCulture, DateTimeStyles.None, out var time);
+            text[..DateAndTimeLength], "yyyy-MM-dd'T'HH:mm:ss", CultureInfo.InvariantCulture, DateTimeStyles.None, out var time);
         if (!hasDateAndTime
-            || !TryReadFraction(text[SecondLength..zoneStart], out nanos)
+            || !TryReadFraction(text[DateAndTimeLength..zoneStart], out nanos)
             || !TryReadZone(text[zoneStart..], out var offsetSeconds))
         {
             return false;
@@ -114,7 +114,7 @@ internal static class ProtoTimes
             && TryReadFraction(text[secondsEnd..^1], out nanos);
     }
 
-    private static (long Seconds, int Nanos) Read(ReadOnlySpan<byte> data)
+    private static (long Seconds, int Nanos) ReadSecondsAndNanos(ReadOnlySpan<byte> data)
     {
         var seconds = 0L;
         var nanos = 0;
@@ -146,7 +146,7 @@ internal static class ProtoTimes
         return (seconds, nanos);
     }
 
-    private static void Write(ProtoEncoder encoder, long seconds, int nanos)
+    private static void WriteSecondsAndNanos(ProtoEncoder encoder, long seconds, int nanos)
     {
         if (seconds != 0)
         {
@@ -162,7 +162,7 @@ internal static class ProtoTimes
     }
 
     /// <summary>The fraction of a second with 3, 6 or 9 digits; empty if it is zero.</summary>
-    private static string FractionOf(int nanos) => nanos switch
+    private static string FormatFraction(int nanos) => nanos switch
     {
         0 => "",
         _ when nanos % 1_000_000 == 0 => string.Create(CultureInfo.InvariantCulture, $".{nanos / 1_000_000:D3}"),

@@ -9,12 +9,12 @@ internal sealed class AvroTypes(ValueForm form)
     private readonly TypeNesting<AvroType, DataType> _nesting = new(form.Rules);
 
     /// <exception cref="FormatException">The form has no such type.</exception>
-    public DataType Of(AvroType type) => type.Parts switch
+    public DataType MapType(AvroType type) => type.Parts switch
     {
-        [{ Kind: AvroKind.Null }, var valueType] => Of(valueType).Optional(),
-        [var valueType, { Kind: AvroKind.Null }] => Of(valueType).Optional(),
-        [var only] when type.Kind == AvroKind.Union && !_rules.IsConnect => Of(only),
-        _ => _nesting.Find(type, type.BranchName, () => WithMetaData(type, Make(type))),
+        [{ Kind: AvroKind.Null }, var valueType] => MapType(valueType).Optional(),
+        [var valueType, { Kind: AvroKind.Null }] => MapType(valueType).Optional(),
+        [var only] when type.Kind == AvroKind.Union && !_rules.IsConnect => MapType(only),
+        _ => _nesting.GetOrCreateType(type, type.BranchName, () => ApplyConnectAnnotations(type, CreateDataType(type))),
     };
 
     private static bool IsMapEntry(AvroType type)
@@ -30,24 +30,24 @@ internal sealed class AvroTypes(ValueForm form)
         return hasKeyAndValue && isMarkedAsEntry;
     }
 
-    private DataType Make(AvroType type) => type.Kind switch
+    private DataType CreateDataType(AvroType type) => type.Kind switch
     {
         AvroKind.Boolean => new(DataKind.Boolean),
-        AvroKind.Int or AvroKind.Long => new(KindOfNumber(type)),
+        AvroKind.Int or AvroKind.Long => new(GetIntegerKind(type)),
         AvroKind.Float => new(DataKind.Float32),
         AvroKind.Double => new(DataKind.Float64),
         AvroKind.String => new(DataKind.String),
-        AvroKind.Bytes or AvroKind.Fixed => OfBytes(type),
-        AvroKind.Enum => OfEnum(type),
+        AvroKind.Bytes or AvroKind.Fixed => MapBytesOrDecimal(type),
+        AvroKind.Enum => MapEnum(type),
         AvroKind.Array when IsMapEntry(type.Parts[0]) => new(DataKind.Map)
         {
-            Key = Of(type.Parts[0].FieldsByName[AvroNames.Key].Type),
-            Item = Of(type.Parts[0].FieldsByName[AvroNames.Value].Type),
+            Key = MapType(type.Parts[0].FieldsByName[AvroNames.Key].Type),
+            Item = MapType(type.Parts[0].FieldsByName[AvroNames.Value].Type),
         },
-        AvroKind.Array => new(DataKind.List) { Item = Of(type.Parts[0]) },
-        AvroKind.Map => new(DataKind.Map) { Key = new(DataKind.String), Item = Of(type.Parts[0]) },
-        AvroKind.Record => OfRecord(type),
-        AvroKind.Union when type.Parts.Count > 0 || _rules.IsConnect => OfUnion(type),
+        AvroKind.Array => new(DataKind.List) { Item = MapType(type.Parts[0]) },
+        AvroKind.Map => new(DataKind.Map) { Key = new(DataKind.String), Item = MapType(type.Parts[0]) },
+        AvroKind.Record => MapRecord(type),
+        AvroKind.Union when type.Parts.Count > 0 || _rules.IsConnect => MapUnion(type),
         _ => throw new FormatException($"{_rules.User} has no type for Avro's null alone."),
     };
 
@@ -55,9 +55,9 @@ internal sealed class AvroTypes(ValueForm form)
     /// The name of the Connect type, if the schema has one and Connect's rules apply. It takes precedence because old converters
     /// wrote no logical types.
     /// </summary>
-    private string? ConnectNameOf(AvroType type) => _rules.IsConnect ? type.TextOf(AvroNames.ConnectName) : null;
+    private string? FindConnectName(AvroType type) => _rules.IsConnect ? type.TextOf(AvroNames.ConnectName) : null;
 
-    private DataKind KindOfNumber(AvroType type) => (type.Kind, ConnectNameOf(type) ?? type.LogicalType) switch
+    private DataKind GetIntegerKind(AvroType type) => (type.Kind, FindConnectName(type) ?? type.LogicalType) switch
     {
         (AvroKind.Long, AvroNames.TimestampMillis or ConnectNames.Timestamp) => DataKind.Timestamp,
         (AvroKind.Long, _) => DataKind.Int64,
@@ -68,7 +68,7 @@ internal sealed class AvroTypes(ValueForm form)
         _ => DataKind.Int32,
     };
 
-    private DataType OfBytes(AvroType type)
+    private DataType MapBytesOrDecimal(AvroType type)
     {
         if (FindDecimalScale(type) is not { } scale)
         {
@@ -82,7 +82,7 @@ internal sealed class AvroTypes(ValueForm form)
     /// <returns>Null if the type is not a decimal.</returns>
     private int? FindDecimalScale(AvroType type)
     {
-        var connectName = ConnectNameOf(type);
+        var connectName = FindConnectName(type);
         if (type.LogicalType == AvroNames.DecimalType && connectName is null or ConnectNames.Decimal)
         {
             return type.NumberOf(AvroNames.Scale) ?? 0;
@@ -104,7 +104,7 @@ internal sealed class AvroTypes(ValueForm form)
         return scale;
     }
 
-    private static DataType OfEnum(AvroType type)
+    private static DataType MapEnum(AvroType type)
     {
         var parameters = new Dictionary<string, string> { [AvroNames.Enum] = type.Name!.Full };
         foreach (var symbol in type.Symbols)
@@ -115,20 +115,20 @@ internal sealed class AvroTypes(ValueForm form)
         return new DataType(DataKind.String) { Name = type.Name.Full, Parameters = parameters };
     }
 
-    private DataType OfRecord(AvroType record)
+    private DataType MapRecord(AvroType record)
     {
         var isUnnamed = record.Name!.Space == AvroNames.Space && record.Name.Name.StartsWith(AvroNames.Default, StringComparison.Ordinal);
         return new DataType(DataKind.Struct)
         {
             Name = isUnnamed ? null : record.Name.Full,
             Doc = record.Doc,
-            Fields = [.. record.Fields.Select(field => new DataField(field.Name, OfField(field)))],
+            Fields = [.. record.Fields.Select(field => new DataField(field.Name, MapField(field)))],
         };
     }
 
-    private DataType OfField(AvroField field)
+    private DataType MapField(AvroField field)
     {
-        var type = Of(field.Type);
+        var type = MapType(field.Type);
         var ignoresDefault = _rules.KeepsNulls && type.IsOptional;
         if (field.Default is null or { Kind: JsonKind.Null } || ignoresDefault)
         {
@@ -138,15 +138,15 @@ internal sealed class AvroTypes(ValueForm form)
         return type with { Default = () => AvroValueReader.ReadAll(field.DefaultData, field.Type, type, form) };
     }
 
-    private DataType OfUnion(AvroType union) => new(DataKind.Choice)
+    private DataType MapUnion(AvroType union) => new(DataKind.Choice)
     {
         Name = AvroNames.Union,
         IsOptional = union.FindBranch("null") >= 0,
         Fields = [.. union.Parts.Where(branch => branch.Kind != AvroKind.Null)
-            .Select(branch => new DataField(NameOf(branch), Of(branch).Optional()))],
+            .Select(branch => new DataField(GetAlternativeName(branch), MapType(branch).Optional()))],
     };
 
-    private string NameOf(AvroType branch)
+    private string GetAlternativeName(AvroType branch)
     {
         var isConnectFixed = branch.Kind == AvroKind.Fixed && _rules.IsConnect;
         if (branch.Name is null || _rules.UsesFullNames || isConnectFixed)
@@ -157,7 +157,7 @@ internal sealed class AvroTypes(ValueForm form)
         return branch.Name.Name;
     }
 
-    private static DataType WithMetaData(AvroType type, DataType dataType)
+    private static DataType ApplyConnectAnnotations(AvroType type, DataType dataType)
     {
         var parameters = new Dictionary<string, string>(dataType.Parameters);
         if (type.Properties.GetValueOrDefault(AvroNames.ConnectParameters) is { Kind: JsonKind.Object } declaredParameters)

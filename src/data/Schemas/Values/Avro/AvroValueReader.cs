@@ -63,14 +63,14 @@ internal ref struct AvroValueReader(ReadOnlySpan<byte> data, ValueForm form)
             case AvroKind.Long when type.Kind != DataKind.Int64:
                 return form.OfNumber(type, _from.ReadLong());
             case AvroKind.Bytes:
-                return OfBytes(_from.ReadBytes(), type);
+                return ConvertBytes(_from.ReadBytes(), type);
             case AvroKind.Fixed:
                 if (schema.Size == 0)
                 {
                     _from.ReadNull();
                 }
 
-                return OfBytes(_from.ReadFixed(schema.Size), type);
+                return ConvertBytes(_from.ReadFixed(schema.Size), type);
             case AvroKind.Union:
                 return ReadBranch(schema, type);
             case AvroKind.Record:
@@ -82,7 +82,7 @@ internal ref struct AvroValueReader(ReadOnlySpan<byte> data, ValueForm form)
         }
     }
 
-    private readonly object OfBytes(ReadOnlySpan<byte> bytes, DataType type) =>
+    private readonly object ConvertBytes(ReadOnlySpan<byte> bytes, DataType type) =>
         type.Kind == DataKind.Decimal ? form.OfDecimal(type, bytes, scale: null) : bytes.ToArray();
 
     private object? ReadBranch(AvroType union, DataType type)

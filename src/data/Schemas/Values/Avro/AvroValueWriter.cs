@@ -10,9 +10,9 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
 {
     private const long NanosecondsPerMillisecond = 1_000_000;
 
-    private AvroEncoder _to = new(destination);
+    private AvroEncoder _encoder = new(destination);
 
-    public void Flush() => _to.Flush();
+    public void Flush() => _encoder.Flush();
 
     /// <param name="type">The type that <see cref="AvroTypes"/> gives to <paramref name="schema"/>.</param>
     /// <exception cref="FormatException">The value does not fit the schema.</exception>
@@ -24,50 +24,50 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
                 WriteBranch(schema, type, value);
                 break;
             case (AvroKind.Null, null):
-                _to.WriteNull();
+                _encoder.WriteNull();
                 break;
             case (_, null):
                 throw new FormatException($"The type '{schema.BranchName}' needs a value.");
             case (AvroKind.Boolean, bool flag):
-                _to.WriteBoolean(flag);
+                _encoder.WriteBoolean(flag);
                 break;
-            case (AvroKind.Int or AvroKind.Long, _) when FindNumber(schema, type, value) is { } number:
-                _to.WriteLong(number);
+            case (AvroKind.Int or AvroKind.Long, _) when ConvertToInteger(schema, type, value) is { } number:
+                _encoder.WriteLong(number);
                 break;
             case (AvroKind.Float, float number):
-                _to.WriteFloat(number);
+                _encoder.WriteFloat(number);
                 break;
             case (AvroKind.Double, double or float or int or short or sbyte):
-                _to.WriteDouble(Convert.ToDouble(value, CultureInfo.InvariantCulture));
+                _encoder.WriteDouble(Convert.ToDouble(value, CultureInfo.InvariantCulture));
                 break;
             case (AvroKind.String, string text):
-                _to.WriteString(text);
+                _encoder.WriteString(text);
                 break;
             case (AvroKind.Enum, string text) when schema.FindSymbol(text) is >= 0 and var symbol:
-                _to.WriteLong(symbol);
+                _encoder.WriteLong(symbol);
                 break;
-            case (AvroKind.Bytes, _) when FindBytes(schema, type, value) is { } bytes:
-                _to.WriteBytes(bytes);
+            case (AvroKind.Bytes, _) when ConvertToBytes(schema, type, value) is { } bytes:
+                _encoder.WriteBytes(bytes);
                 break;
-            case (AvroKind.Fixed, _) when FindBytes(schema, type, value) is { } bytes && bytes.Length == schema.Size:
+            case (AvroKind.Fixed, _) when ConvertToBytes(schema, type, value) is { } bytes && bytes.Length == schema.Size:
                 if (bytes.Length == 0)
                 {
-                    _to.WriteNull();
+                    _encoder.WriteNull();
                 }
 
-                _to.WriteFixed(bytes);
+                _encoder.WriteFixed(bytes);
                 break;
             case (AvroKind.Array or AvroKind.Map, IReadOnlyDictionary<object, object?> map) when type.Kind == DataKind.Map:
                 WriteMap(schema, type, map);
                 break;
             case (AvroKind.Array, IReadOnlyList<object?> list) when type.Kind == DataKind.List:
-                _to.BeginItems(list.Count);
+                _encoder.BeginItems(list.Count);
                 for (var i = 0; i < list.Count; i++)
                 {
                     Write(schema.Parts[0], type.Item!, list[i]);
                 }
 
-                _to.EndItems();
+                _encoder.EndItems();
                 break;
             case (AvroKind.Record, _) when form.IsStruct(value):
                 WriteRecord(schema, type, value);
@@ -78,7 +78,7 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
     }
 
     /// <summary>An integer, or a date or time in the unit of the logical type. Null if the value does not fit the schema.</summary>
-    private readonly long? FindNumber(AvroType schema, DataType type, object value)
+    private readonly long? ConvertToInteger(AvroType schema, DataType type, object value)
     {
         var number = value switch
         {
@@ -86,20 +86,20 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
             int integer => integer,
             short integer => integer,
             sbyte integer => integer,
-            _ => FindTime(schema, type, value),
+            _ => ConvertToTimeUnits(schema, type, value),
         };
         var overflowsInt = schema.Kind != AvroKind.Long && number is < int.MinValue or > int.MaxValue;
         return overflowsInt ? null : number;
     }
 
-    private readonly long? FindTime(AvroType schema, DataType type, object value)
+    private readonly long? ConvertToTimeUnits(AvroType schema, DataType type, object value)
     {
         if (form.FindTime(type, value, out var number, out var ticks) is not { } kind)
         {
             return null;
         }
 
-        var nanosecondsPerUnit = AvroLogicalText.UnitOf(schema);
+        var nanosecondsPerUnit = AvroLogicalText.GetNanosecondsPerUnit(schema);
         if (nanosecondsPerUnit == 0)
         {
             // The schema has a plain number, which gets the days or milliseconds unchanged.
@@ -132,11 +132,11 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
         return AvroLogicalText.IsTimeOfDay(schema) ? DataKind.Time : DataKind.Timestamp;
     }
 
-    private readonly byte[]? FindBytes(AvroType schema, DataType type, object value)
+    private readonly byte[]? ConvertToBytes(AvroType schema, DataType type, object value)
     {
         if (type.Kind == DataKind.Decimal && form.FindUnscaled(value, type.Scale) is { } unscaled)
         {
-            return schema.BytesOf(unscaled);
+            return schema.EncodeUnscaledDecimal(unscaled);
         }
 
         return value as byte[];
@@ -157,7 +157,7 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
             throw new FormatException(problem);
         }
 
-        _to.WriteBranch(branch);
+        _encoder.WriteBranch(branch);
         Write(union.Parts[branch], branchType, value);
     }
 
@@ -237,7 +237,7 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
     /// <param name="schema">A map, or an array of records with a key and a value.</param>
     private void WriteMap(AvroType schema, DataType type, IReadOnlyDictionary<object, object?> map)
     {
-        _to.BeginItems(map.Count);
+        _encoder.BeginItems(map.Count);
         foreach (var (key, value) in map)
         {
             if (schema.Kind == AvroKind.Map)
@@ -247,7 +247,7 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
                     throw new FormatException($"Avro's maps have strings for keys, and this is {form.Describe(key)}.");
                 }
 
-                _to.WriteString(keyText);
+                _encoder.WriteString(keyText);
                 Write(schema.Parts[0], type.Item!, value);
                 continue;
             }
@@ -268,14 +268,14 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
             }
         }
 
-        _to.EndItems();
+        _encoder.EndItems();
     }
 
     private void WriteRecord(AvroType record, DataType type, object value)
     {
         if (record.Fields.Count == 0)
         {
-            _to.WriteNull();
+            _encoder.WriteNull();
         }
 
         for (var i = 0; i < record.Fields.Count; i++)
@@ -289,7 +289,7 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
                         $"The registered schema needs the field '{field.Name}', which the value does not have.");
                 }
 
-                _to.WriteFixed(field.DefaultData);
+                _encoder.WriteFixed(field.DefaultData);
                 continue;
             }
 

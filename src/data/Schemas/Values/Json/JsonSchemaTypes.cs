@@ -12,8 +12,8 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
 {
     private const int MaxQuotedLength = 200;
 
-    private static readonly DataType Text = new(DataKind.String);
-    private static readonly JsonElement Null = JsonSerializer.SerializeToElement<object?>(null);
+    private static readonly DataType StringType = new(DataKind.String);
+    private static readonly JsonElement JsonNull = JsonSerializer.SerializeToElement<object?>(null);
 
     private readonly TypeNesting<JsonSchemaNode, DataType?> _nesting = new(rules);
 
@@ -24,49 +24,49 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
     public Func<DataType, JsonElement, object?>? ReadDefault { get; init; }
 
     /// <exception cref="FormatException">Connect or SQL has no type for the schema.</exception>
-    public DataType Of(JsonSchemaNode node) => Find(node) ?? throw NoType(node);
+    public DataType MapType(JsonSchemaNode node) => FindDataType(node) ?? throw CreateNoTypeError(node);
 
-    private static int? NumberOf(string? text) => int.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number : null;
+    private static int? ParseInteger(string? text) => int.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number : null;
 
-    private static int? NumberOf(JsonData schema, string keyword) => schema[keyword] is { Kind: JsonKind.Number } json ? NumberOf(json.Text) : null;
+    private static int? ReadIntegerKeyword(JsonData schema, string keyword) => schema[keyword] is { Kind: JsonKind.Number } json ? ParseInteger(json.Text) : null;
 
-    private static string Short(string text) => text.Length > MaxQuotedLength ? $"{text[..MaxQuotedLength]}…" : text;
+    private static string TruncateForError(string text) => text.Length > MaxQuotedLength ? $"{text[..MaxQuotedLength]}…" : text;
 
-    private FormatException NoType(JsonSchemaNode node) =>
-        new($"{rules.User} has no type for the JSON Schema {Short(JsonSchema.TextOf(node.Json))}.");
+    private FormatException CreateNoTypeError(JsonSchemaNode node) =>
+        new($"{rules.User} has no type for the JSON Schema {TruncateForError(JsonSchema.ToJsonText(node.Json))}.");
 
     /// <returns>Null for a type that SQL does not have.</returns>
-    private DataType? Find(JsonSchemaNode node)
+    private DataType? FindDataType(JsonSchemaNode node)
     {
-        var type = _nesting.Find(node, node.Json.TextOf("title") ?? "of the schema", () => Make(node));
+        var type = _nesting.GetOrCreateType(node, node.Json.TextOf("title") ?? "of the schema", () => CreateDataType(node));
         if (type is null && rules.IsConnect)
         {
-            throw NoType(node);
+            throw CreateNoTypeError(node);
         }
 
         return type;
     }
 
-    private DataType? Make(JsonSchemaNode node)
+    private DataType? CreateDataType(JsonSchemaNode node)
     {
         var connectType = node.Json.TextOf(JsonSchemaNames.Type);
         return node.Kind switch
         {
-            JsonSchemaKind.Boolean => Annotate(node, new(DataKind.Boolean)),
-            JsonSchemaKind.String when connectType == JsonSchemaNames.Bytes => Annotate(node, new(DataKind.Bytes)),
-            JsonSchemaKind.String => Annotate(node, Text),
-            JsonSchemaKind.Number => Annotate(node, OfNumber(node, connectType)),
-            JsonSchemaKind.Enum or JsonSchemaKind.Const => Annotate(node, OfValues(node.Json["enum"]?.Items ?? [node.Json["const"]!])),
-            JsonSchemaKind.Array => Annotate(node, OfArray(node, connectType)),
-            JsonSchemaKind.Object => Annotate(node, OfObject(node, connectType)),
-            JsonSchemaKind.AllOf => OfAll(node),
-            JsonSchemaKind.AnyOf or JsonSchemaKind.OneOf => OfAlternatives(node),
+            JsonSchemaKind.Boolean => ApplyAnnotations(node, new(DataKind.Boolean)),
+            JsonSchemaKind.String when connectType == JsonSchemaNames.Bytes => ApplyAnnotations(node, new(DataKind.Bytes)),
+            JsonSchemaKind.String => ApplyAnnotations(node, StringType),
+            JsonSchemaKind.Number => ApplyAnnotations(node, MapNumber(node, connectType)),
+            JsonSchemaKind.Enum or JsonSchemaKind.Const => ApplyAnnotations(node, MapEnumValues(node.Json["enum"]?.Items ?? [node.Json["const"]!])),
+            JsonSchemaKind.Array => ApplyAnnotations(node, MapArray(node, connectType)),
+            JsonSchemaKind.Object => ApplyAnnotations(node, MapObject(node, connectType)),
+            JsonSchemaKind.AllOf => MapAllOf(node),
+            JsonSchemaKind.AnyOf or JsonSchemaKind.OneOf => MapAlternatives(node),
             _ => null,
         };
     }
 
-    /// <summary>For Connect, a logical type maps to its underlying type, which <see cref="Annotate"/> then names.</summary>
-    private DataType OfNumber(JsonSchemaNode node, string? connectType)
+    /// <summary>For Connect, a logical type maps to its underlying type, which <see cref="ApplyAnnotations"/> then names.</summary>
+    private DataType MapNumber(JsonSchemaNode node, string? connectType)
     {
         if (!rules.IsConnect && FindLogicalType(node.Json) is { } logicalType)
         {
@@ -95,11 +95,11 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
 
     private static DataType CreateDecimalType(JsonData? parameters) => new(DataKind.Decimal)
     {
-        Precision = DataType.PrecisionOf(NumberOf(parameters?.TextOf(ConnectNames.Precision))),
-        Scale = NumberOf(parameters?.TextOf(ConnectNames.Scale)) ?? 0,
+        Precision = DataType.GetPrecisionOrDefault(ParseInteger(parameters?.TextOf(ConnectNames.Precision))),
+        Scale = ParseInteger(parameters?.TextOf(ConnectNames.Scale)) ?? 0,
     };
 
-    private static DataType? OfValues(IReadOnlyList<JsonData> values)
+    private static DataType? MapEnumValues(IReadOnlyList<JsonData> values)
     {
         var nonNullValues = values.Where(value => value.Kind != JsonKind.Null).ToList();
         var kinds = nonNullValues.Select(value => value.Kind).Distinct().ToList();
@@ -125,16 +125,16 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
             parameters.TryAdd($"{JsonSchemaNames.Enum}.{value.Text}", value.Text);
         }
 
-        return Text with { Parameters = parameters };
+        return StringType with { Parameters = parameters };
     }
 
-    private DataType? OfArray(JsonSchemaNode node, string? connectType)
+    private DataType? MapArray(JsonSchemaNode node, string? connectType)
     {
-        var items = node.At(node.Json["items"]);
+        var items = node.GetNode(node.Json["items"]);
         if (connectType == JsonSchemaNames.Map && items.Json["properties"] is { } entry)
         {
-            if (Find(node.At(entry[JsonSchemaNames.Key])) is not { } key
-                || Find(node.At(entry[JsonSchemaNames.Value])) is not { } value)
+            if (FindDataType(node.GetNode(entry[JsonSchemaNames.Key])) is not { } key
+                || FindDataType(node.GetNode(entry[JsonSchemaNames.Value])) is not { } value)
             {
                 return null;
             }
@@ -143,27 +143,27 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
             return new(DataKind.Map) { Key = keyType, Item = value };
         }
 
-        return Find(items) is { } item ? new(DataKind.List) { Item = item } : null;
+        return FindDataType(items) is { } item ? new(DataKind.List) { Item = item } : null;
     }
 
     /// <summary>An object with only additional properties is a map, because other serializers write dictionaries that way.</summary>
-    private DataType? OfObject(JsonSchemaNode node, string? connectType)
+    private DataType? MapObject(JsonSchemaNode node, string? connectType)
     {
         var properties = node.Json["properties"]?.Members ?? [];
         var additional = node.Json["additionalProperties"];
         var hasOnlyAdditionalProperties = properties.Count == 0 && additional?.Kind == JsonKind.Object;
         if (connectType == JsonSchemaNames.Map || hasOnlyAdditionalProperties)
         {
-            var valueType = Find(node.At(additional));
-            return valueType is null ? null : new(DataKind.Map) { Key = Text, Item = valueType };
+            var valueType = FindDataType(node.GetNode(additional));
+            return valueType is null ? null : new(DataKind.Map) { Key = StringType, Item = valueType };
         }
 
         var required = node.Json["required"]?.Items.Select(name => name.Text).ToHashSet() ?? [];
         var fields = new List<DataField>();
         foreach (var (name, schema) in SortByConnectIndex(properties))
         {
-            var property = node.At(schema);
-            if (Find(property) is { } type)
+            var property = node.GetNode(schema);
+            if (FindDataType(property) is { } type)
             {
                 var isOptional = IsOptionalField(property, type, required.Contains(name));
                 fields.Add(new DataField(name, type with { IsOptional = isOptional }));
@@ -178,7 +178,7 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
         OrderedDictionary<string, JsonData> properties)
     {
         return properties.Index()
-            .OrderBy(entry => NumberOf(entry.Item.Value, JsonSchemaNames.Index) ?? entry.Index)
+            .OrderBy(entry => ReadIntegerKeyword(entry.Item.Value, JsonSchemaNames.Index) ?? entry.Index)
             .Select(entry => entry.Item);
     }
 
@@ -186,7 +186,7 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
     {
         if (!rules.IsConnect)
         {
-            return new JsonValidation("null".Length).IsValid(property.Rule, Null);
+            return new JsonValidation("null".Length).IsValid(property.Rule, JsonNull);
         }
 
         var canBeOmitted = IsOptionalUnlessRequired && !isRequired;
@@ -194,15 +194,15 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
     }
 
     /// <summary>Several schemas for one value: usually a type and its bounds, or an object and the object that it extends.</summary>
-    private DataType? OfAll(JsonSchemaNode node)
+    private DataType? MapAllOf(JsonSchemaNode node)
     {
         var parts = node.Parts.Where(part => part.Kind is not (JsonSchemaKind.Any or JsonSchemaKind.Not or JsonSchemaKind.Conditional)).ToList();
         if (parts.Find(part => part.Kind is JsonSchemaKind.Enum) is { } enumPart)
         {
-            return Find(enumPart);
+            return FindDataType(enumPart);
         }
 
-        var types = parts.Select(Find).OfType<DataType>().ToList();
+        var types = parts.Select(FindDataType).OfType<DataType>().ToList();
         var families = types.Select(GetTypeFamily).Distinct().ToList();
         if (families.Count != 1)
         {
@@ -226,14 +226,14 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
         };
     }
 
-    private DataType? OfAlternatives(JsonSchemaNode node)
+    private DataType? MapAlternatives(JsonSchemaNode node)
     {
-        var types = node.Parts.Where(part => part.Kind != JsonSchemaKind.Null).Select(Find).OfType<DataType>().ToList();
+        var types = node.Parts.Where(part => part.Kind != JsonSchemaKind.Null).Select(FindDataType).OfType<DataType>().ToList();
         var type = types.Count switch
         {
             0 when !rules.IsConnect => null,
             1 => types[0],
-            _ => Annotate(node, CreateChoiceType(types)),
+            _ => ApplyAnnotations(node, CreateChoiceType(types)),
         };
         var allowsNull = node.Parts.Any(part => part.Kind == JsonSchemaKind.Null);
         return allowsNull ? type?.Optional() : type;
@@ -245,7 +245,7 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
         return new DataType(DataKind.Choice) { Name = JsonSchemaNames.OneOf, Fields = [.. fields] };
     }
 
-    private DataType? Annotate(JsonSchemaNode node, DataType? type)
+    private DataType? ApplyAnnotations(JsonSchemaNode node, DataType? type)
     {
         if (type is null || !rules.IsConnect)
         {
@@ -262,7 +262,7 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
         var annotated = type with
         {
             Name = type.Name ?? json.TextOf("title"),
-            Version = NumberOf(json, JsonSchemaNames.Version),
+            Version = ReadIntegerKeyword(json, JsonSchemaNames.Version),
             Doc = json.TextOf("description"),
             Parameters = parameters,
         };
@@ -273,7 +273,7 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
 
         return annotated with
         {
-            Default = () => readDefault(annotated, JsonElement.Parse(JsonSchema.TextOf(defaultJson))),
+            Default = () => readDefault(annotated, JsonElement.Parse(JsonSchema.ToJsonText(defaultJson))),
         };
     }
 }

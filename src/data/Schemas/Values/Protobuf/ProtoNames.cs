@@ -38,7 +38,7 @@ internal static class ProtoNames
     private const string Parameters = "params";
 
     /// <summary>Finds a parameter in the options of a field.</summary>
-    public static string? Find(ProtoField field, string parameter)
+    public static string? FindParameter(ProtoField field, string parameter)
     {
         // Parameters are written as "(option) = { params: … }" or as "(option).params = …".
         var memberValues = field.Options
@@ -55,7 +55,7 @@ internal static class ProtoNames
     }
 
     /// <summary>Formats parameters as field options; empty if there are none.</summary>
-    public static string Write(IReadOnlyCollection<(string Key, string Value)> parameters)
+    public static string FormatParameters(IReadOnlyCollection<(string Key, string Value)> parameters)
     {
         if (parameters.Count == 0)
         {

@@ -9,16 +9,16 @@ internal sealed class ProtoPlans(ProtobufSchema schema, TypeRules rules)
 
     /// <param name="name">The full name of a message.</param>
     /// <exception cref="FormatException">The message holds itself, or the schema does not define it.</exception>
-    public ProtoMessagePlan Of(string name) => _nesting.Find(name, name, () => Make(name));
+    public ProtoMessagePlan GetOrCreatePlan(string name) => _nesting.GetOrCreateType(name, name, () => PlanMessage(name));
 
-    private static int NumberOf(ProtoField field, string parameter, int defaultValue) =>
-        int.TryParse(ProtoNames.Find(field, parameter), CultureInfo.InvariantCulture, out var number) ? number : defaultValue;
+    private static int ReadIntegerParameter(ProtoField field, string parameter, int defaultValue) =>
+        int.TryParse(ProtoNames.FindParameter(field, parameter), CultureInfo.InvariantCulture, out var number) ? number : defaultValue;
 
-    private static string TextOf(int number) => number.ToString(CultureInfo.InvariantCulture);
+    private static string FormatNumber(int number) => number.ToString(CultureInfo.InvariantCulture);
 
-    private ProtoMessagePlan Make(string name)
+    private ProtoMessagePlan PlanMessage(string name)
     {
-        var type = Find(name, null);
+        var type = FindType(name, null);
         var shape = schema.Shapes.Find(name);
         if (type?.Message is not { } message || shape is null)
         {
@@ -30,21 +30,21 @@ internal sealed class ProtoPlans(ProtobufSchema schema, TypeRules rules)
         var fields = new List<DataField>();
         foreach (var oneOf in message.OneOfs)
         {
-            var members = oneOf.Fields.Select((field, i) => OfField(type, field, shape) with { Place = fields.Count, Member = i }).ToList();
+            var members = oneOf.Fields.Select((field, i) => PlanField(type, field, shape) with { Place = fields.Count, Member = i }).ToList();
             plans.AddRange(members);
             var choice = new DataType(DataKind.Choice)
             {
                 Name = ProtoNames.Union + oneOf.Name,
                 IsOptional = true,
-                Fields = [.. members.Select(FieldOf)],
+                Fields = [.. members.Select(CreateDataField)],
             };
-            fields.Add(new DataField($"{oneOf.Name}_{TextOf(fields.Count)}", choice));
+            fields.Add(new DataField($"{oneOf.Name}_{FormatNumber(fields.Count)}", choice));
         }
 
-        foreach (var plan in message.Fields.Select(field => OfField(type, field, shape)).OrderBy(plan => plan.Shape.Number))
+        foreach (var plan in message.Fields.Select(field => PlanField(type, field, shape)).OrderBy(plan => plan.Shape.Number))
         {
             plans.Add(plan with { Place = fields.Count });
-            fields.Add(FieldOf(plan));
+            fields.Add(CreateDataField(plan));
         }
 
         var structName = rules.UsesFullNames ? type.FullName : message.Name;
@@ -52,9 +52,9 @@ internal sealed class ProtoPlans(ProtobufSchema schema, TypeRules rules)
         return new ProtoMessagePlan(structType, [.. plans.OrderBy(plan => plan.Shape.Number)]);
     }
 
-    private ProtoType? Find(string name, string? scope) => schema.Shapes.FindType(name, scope);
+    private ProtoType? FindType(string name, string? scope) => schema.Shapes.FindType(name, scope);
 
-    private DataField FieldOf(ProtoFieldPlan plan)
+    private DataField CreateDataField(ProtoFieldPlan plan)
     {
         if (!plan.IsList)
         {
@@ -62,26 +62,26 @@ internal sealed class ProtoPlans(ProtobufSchema schema, TypeRules rules)
         }
 
         var listType = new DataType(DataKind.List) { Item = plan.Type };
-        return new DataField(plan.Shape.Name, AsField(listType, plan.Shape));
+        return new DataField(plan.Shape.Name, AnnotateFieldType(listType, plan.Shape));
     }
 
     /// <summary>Adds the field's number to a type, so that a schema that is derived from it can keep the number.</summary>
-    private DataType AsField(DataType type, ProtoFieldShape shape) => type with
+    private DataType AnnotateFieldType(DataType type, ProtoFieldShape shape) => type with
     {
         IsOptional = rules.AllFieldsOptional || shape.HasPresence || shape is { IsMessage: true, IsRepeated: false },
-        Parameters = new Dictionary<string, string>(type.Parameters) { [ProtoNames.Tag] = TextOf(shape.Number) },
+        Parameters = new Dictionary<string, string>(type.Parameters) { [ProtoNames.Tag] = FormatNumber(shape.Number) },
     };
 
-    private ProtoFieldPlan OfField(ProtoType owner, ProtoField field, ProtoShape message)
+    private ProtoFieldPlan PlanField(ProtoType owner, ProtoField field, ProtoShape message)
     {
         var shape = message.Find(field.Number)!;
-        var plan = shape.IsMap ? OfMap(shape, EntryOf(owner, field, shape.Message!)) : OfValue(owner, field, shape);
+        var plan = shape.IsMap ? PlanMap(shape, PlanMapEntry(owner, field, shape.Message!)) : PlanValue(owner, field, shape);
         if (!rules.IsConnect && IsListOfMapEntries(plan))
         {
-            plan = OfMap(shape, plan.Message!);
+            plan = PlanMap(shape, plan.Message!);
         }
 
-        return plan.IsList ? plan : plan with { Type = AsField(plan.Type, shape) };
+        return plan.IsList ? plan : plan with { Type = AnnotateFieldType(plan.Type, shape) };
     }
 
     /// <summary>ksqlDB writes a map as a repeated message <c>…Entry</c> with a key and a value.</summary>
@@ -91,39 +91,39 @@ internal sealed class ProtoPlans(ProtobufSchema schema, TypeRules rules)
         return plan.IsList && hasEntryName && plan.Type.Fields is [{ Name: "key" }, { Name: "value" }];
     }
 
-    private static ProtoFieldPlan OfMap(ProtoFieldShape shape, ProtoMessagePlan entry) =>
+    private static ProtoFieldPlan PlanMap(ProtoFieldShape shape, ProtoMessagePlan entry) =>
         new(shape, new DataType(DataKind.Map) { Key = entry.Type.Fields[0].Type, Item = entry.Type.Fields[1].Type }) { Message = entry };
 
     /// <summary>The entry of one of Protobuf's own maps. A key or value that is absent from it is empty, not null.</summary>
-    private ProtoMessagePlan EntryOf(ProtoType owner, ProtoField map, ProtoShape entry)
+    private ProtoMessagePlan PlanMapEntry(ProtoType owner, ProtoField map, ProtoShape entry)
     {
         var keyField = new ProtoField(Label: null, map.KeyType!, "key", Number: 1, Options: []);
         var valueField = new ProtoField(Label: null, map.Type, "value", Number: 2, map.Options);
-        var key = OfValue(owner, keyField, entry.Find(keyField.Number)! with { HasPresence = false });
-        var value = OfValue(owner, valueField, entry.Find(valueField.Number)! with { HasPresence = false });
+        var key = PlanValue(owner, keyField, entry.Find(keyField.Number)! with { HasPresence = false });
+        var value = PlanValue(owner, valueField, entry.Find(valueField.Number)! with { HasPresence = false });
         var entryType = new DataType(DataKind.Struct) { Fields = [new("key", key.Type), new("value", value.Type)] };
         return new ProtoMessagePlan(entryType, [key, value with { Place = 1 }]);
     }
 
-    private ProtoFieldPlan OfValue(ProtoType owner, ProtoField field, ProtoFieldShape shape)
+    private ProtoFieldPlan PlanValue(ProtoType owner, ProtoField field, ProtoFieldShape shape)
     {
         if (shape.Kind == ProtoKind.Enum)
         {
-            return new ProtoFieldPlan(shape, OfEnum(Find(field.Type, owner.FullName)!.Enum!));
+            return new ProtoFieldPlan(shape, MapEnum(FindType(field.Type, owner.FullName)!.Enum!));
         }
 
         if (!shape.IsMessage)
         {
-            return new ProtoFieldPlan(shape, new DataType(KindOf(field, shape.Kind)));
+            return new ProtoFieldPlan(shape, new DataType(GetScalarKind(field, shape.Kind)));
         }
 
-        var name = Find(field.Type, owner.FullName)?.FullName ?? field.Group?.Name ?? field.Type;
+        var name = FindType(field.Type, owner.FullName)?.FullName ?? field.Group?.Name ?? field.Type;
         if (FindLogicalType(name, field) is { } logicalType)
         {
             return new ProtoFieldPlan(shape, logicalType);
         }
 
-        var message = Of(name);
+        var message = GetOrCreatePlan(name);
         var isWrapper = rules.UnwrapsWrappers && message.Fields is [{ Shape: { Name: "value", IsMessage: false } }]
             && name.StartsWith("google.protobuf.", StringComparison.Ordinal);
         var type = isWrapper ? new DataType(message.Fields[0].Type.Kind) : message.Type;
@@ -134,8 +134,8 @@ internal sealed class ProtoPlans(ProtobufSchema schema, TypeRules rules)
     {
         ProtoNames.Decimal => new DataType(DataKind.Decimal)
         {
-            Precision = NumberOf(field, ProtoNames.Precision, DataType.DefaultPrecision),
-            Scale = NumberOf(field, ProtoNames.Scale, 0),
+            Precision = ReadIntegerParameter(field, ProtoNames.Precision, DataType.DefaultPrecision),
+            Scale = ReadIntegerParameter(field, ProtoNames.Scale, 0),
         },
         ProtoNames.Date => new DataType(DataKind.Date),
         ProtoNames.TimeOfDay => new DataType(DataKind.Time),
@@ -143,7 +143,7 @@ internal sealed class ProtoPlans(ProtobufSchema schema, TypeRules rules)
         _ => null,
     };
 
-    private DataKind KindOf(ProtoField field, ProtoKind kind) => kind switch
+    private DataKind GetScalarKind(ProtoField field, ProtoKind kind) => kind switch
     {
         ProtoKind.String => DataKind.String,
         ProtoKind.Bytes => DataKind.Bytes,
@@ -156,7 +156,7 @@ internal sealed class ProtoPlans(ProtobufSchema schema, TypeRules rules)
 
     private DataKind GetInt32Kind(ProtoField field)
     {
-        var connectType = rules.IsConnect ? ProtoNames.Find(field, ProtoNames.ConnectType) : null;
+        var connectType = rules.IsConnect ? ProtoNames.FindParameter(field, ProtoNames.ConnectType) : null;
         return connectType switch
         {
             "int8" => DataKind.Int8,
@@ -165,12 +165,12 @@ internal sealed class ProtoPlans(ProtobufSchema schema, TypeRules rules)
         };
     }
 
-    private static DataType OfEnum(ProtoEnum type)
+    private static DataType MapEnum(ProtoEnum type)
     {
         var parameters = new Dictionary<string, string> { [ProtoNames.Enum] = type.Name };
         foreach (var constant in type.Constants)
         {
-            parameters.TryAdd($"{ProtoNames.Enum}.{constant.Name}", TextOf(constant.Number));
+            parameters.TryAdd($"{ProtoNames.Enum}.{constant.Name}", FormatNumber(constant.Number));
         }
 
         return new DataType(DataKind.String) { Name = type.Name, Parameters = parameters };

@@ -29,7 +29,7 @@ internal sealed class ProtoValueReader(ValueForm form)
         _ => (int)bits,
     };
 
-    private static void Check(bool isRead)
+    private static void RequireRead(bool isRead)
     {
         if (!isRead)
         {
@@ -37,9 +37,9 @@ internal sealed class ProtoValueReader(ValueForm form)
         }
     }
 
-    private static ReadOnlySpan<byte> ContentOf(ref ProtoDecoder decoder, int number, ProtoWire wire, int depth)
+    private static ReadOnlySpan<byte> ReadContent(ref ProtoDecoder decoder, int number, ProtoWire wire, int depth)
     {
-        Check(depth < ProtoDecoder.MaxDepth & decoder.TryReadContent(number, wire, depth, out var content));
+        RequireRead(depth < ProtoDecoder.MaxDepth & decoder.TryReadContent(number, wire, depth, out var content));
         return content;
     }
 
@@ -49,15 +49,15 @@ internal sealed class ProtoValueReader(ValueForm form)
         var decoder = new ProtoDecoder(data);
         while (!decoder.IsAtEnd)
         {
-            Check(decoder.TryReadTag(out var number, out var wire));
+            RequireRead(decoder.TryReadTag(out var number, out var wire));
             if (message.Find(number) is not { } field || !field.Shape.Accepts(wire))
             {
-                Check(decoder.TrySkip(number, wire, depth));
+                RequireRead(decoder.TrySkip(number, wire, depth));
             }
             else if (field.IsMap)
             {
                 values[field.Place] ??= new Dictionary<object, object?>();
-                ReadEntry(field, ContentOf(ref decoder, number, wire, depth), depth + 1, values[field.Place]!);
+                ReadEntry(field, ReadContent(ref decoder, number, wire, depth), depth + 1, values[field.Place]!);
             }
             else if (field.IsList)
             {
@@ -80,21 +80,21 @@ internal sealed class ProtoValueReader(ValueForm form)
 
         foreach (var field in message.Fields)
         {
-            values[field.Place] ??= field.Member < 0 ? Missing(field) : null;
+            values[field.Place] ??= field.Member < 0 ? GetValueOfAbsentField(field) : null;
         }
 
         return values;
     }
 
     /// <summary>The value of a field that is absent from the data. Protobuf omits empty and zero values, unless the field tracks presence.</summary>
-    private object? Missing(ProtoFieldPlan field) => field switch
+    private object? GetValueOfAbsentField(ProtoFieldPlan field) => field switch
     {
         { IsMap: true } => new Dictionary<object, object?>(),
         { IsList: true } => new List<object?>(),
         { Shape.HasPresence: true } or { Shape.IsMessage: true } => null,
         { Shape.Kind: ProtoKind.String } => field.Shape.DefaultText,
         { Shape.Kind: ProtoKind.Bytes } => Array.Empty<byte>(),
-        _ => OfBits(field, field.Shape.Default),
+        _ => ConvertScalar(field, field.Shape.Default),
     };
 
     private void ReadEntry(ProtoFieldPlan field, ReadOnlySpan<byte> data, int depth, object map)
@@ -119,11 +119,11 @@ internal sealed class ProtoValueReader(ValueForm form)
             return;
         }
 
-        var packed = new ProtoDecoder(ContentOf(ref decoder, field.Shape.Number, wire, depth));
+        var packed = new ProtoDecoder(ReadContent(ref decoder, field.Shape.Number, wire, depth));
         while (!packed.IsAtEnd)
         {
-            Check(packed.TryReadBits(field.Shape.Wire, out var bits));
-            to.Add(OfBits(field, bits));
+            RequireRead(packed.TryReadBits(field.Shape.Wire, out var bits));
+            to.Add(ConvertScalar(field, bits));
         }
     }
 
@@ -131,15 +131,15 @@ internal sealed class ProtoValueReader(ValueForm form)
     {
         if (field.Shape.IsScalar)
         {
-            Check(decoder.TryReadBits(wire, out var bits));
-            return OfBits(field, bits);
+            RequireRead(decoder.TryReadBits(wire, out var bits));
+            return ConvertScalar(field, bits);
         }
 
-        var content = ContentOf(ref decoder, field.Shape.Number, wire, depth);
+        var content = ReadContent(ref decoder, field.Shape.Number, wire, depth);
         switch (field.Shape.Kind)
         {
             case ProtoKind.String:
-                Check(Utf8.IsValid(content));
+                RequireRead(Utf8.IsValid(content));
                 return Encoding.UTF8.GetString(content);
             case ProtoKind.Bytes:
                 return content.ToArray();
@@ -161,15 +161,15 @@ internal sealed class ProtoValueReader(ValueForm form)
         var decoder = new ProtoDecoder(data);
         while (!decoder.IsAtEnd)
         {
-            Check(decoder.TryReadTag(out var number, out var wire));
+            RequireRead(decoder.TryReadTag(out var number, out var wire));
             if (number < numbers.Length && wire == ProtoWire.Varint)
             {
-                Check(decoder.TryReadVarint(out var bits));
+                RequireRead(decoder.TryReadVarint(out var bits));
                 numbers[number] = (long)bits;
             }
             else
             {
-                Check(number == 1 && wire == ProtoWire.Length
+                RequireRead(number == 1 && wire == ProtoWire.Length
                     ? decoder.TryReadContent(number, wire, 0, out unscaled)
                     : decoder.TrySkip(number, wire, 0));
             }
@@ -177,15 +177,15 @@ internal sealed class ProtoValueReader(ValueForm form)
 
         if (field.Type.Kind != DataKind.Decimal)
         {
-            return OfTime(field, numbers);
+            return ConvertTime(field, numbers);
         }
 
-        Check(Math.Abs((long)(int)numbers[3]) <= MaxScale);
+        RequireRead(Math.Abs((long)(int)numbers[3]) <= MaxScale);
         return form.OfDecimal(field.Type, unscaled, (int)numbers[3]);
     }
 
     /// <param name="numbers">The fields of the message, by their numbers.</param>
-    private object OfTime(ProtoFieldPlan field, ReadOnlySpan<long> numbers)
+    private object ConvertTime(ProtoFieldPlan field, ReadOnlySpan<long> numbers)
     {
         try
         {
@@ -212,11 +212,11 @@ internal sealed class ProtoValueReader(ValueForm form)
         }
     }
 
-    private object OfBits(ProtoFieldPlan field, ulong bits)
+    private object ConvertScalar(ProtoFieldPlan field, ulong bits)
     {
         if (field.Shape.Kind == ProtoKind.Enum)
         {
-            return field.Shape.Enum!.NameOf((int)bits) ?? ((int)bits).ToString(CultureInfo.InvariantCulture);
+            return field.Shape.Enum!.FindName((int)bits) ?? ((int)bits).ToString(CultureInfo.InvariantCulture);
         }
 
         var value = DecodeScalar(field.Shape.Kind, bits);

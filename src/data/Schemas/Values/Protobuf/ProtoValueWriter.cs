@@ -13,11 +13,11 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
     {
         foreach (var field in message.Fields)
         {
-            WriteField(field, FindValue(message.Type, field, value));
+            WriteField(field, GetFieldValue(message.Type, field, value));
         }
     }
 
-    private object? FindValue(DataType type, ProtoFieldPlan field, object value)
+    private object? GetFieldValue(DataType type, ProtoFieldPlan field, object value)
     {
         var isFound = form.TryGetField(type, value, field.Place, out var content);
         var isOneOfMember = field.Member >= 0;
@@ -42,7 +42,7 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
             case null:
                 break;
             case not null when !field.Shape.IsRepeated:
-                if (field.Shape.HasPresence || !IsEmpty(field, value))
+                if (field.Shape.HasPresence || !IsDefaultValue(field, value))
                 {
                     WriteValue(field, value);
                 }
@@ -51,7 +51,7 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
             case IReadOnlyDictionary<object, object?> map when field.IsMap:
                 foreach (var (key, item) in map)
                 {
-                    WriteEntry(field, key, item);
+                    WriteMapEntry(field, key, item);
                 }
 
                 break;
@@ -59,20 +59,20 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
                 WriteItems(field, list);
                 break;
             default:
-                throw Wrong(field, value);
+                throw CreateMismatchError(field, value);
         }
     }
 
-    private void WriteEntry(ProtoFieldPlan map, object key, object? value)
+    private void WriteMapEntry(ProtoFieldPlan map, object key, object? value)
     {
         to.WriteTag(map.Shape.Number, ProtoWire.Length);
-        var start = to.Begin();
+        var start = to.BeginDelimited();
         if (form.Rules.IsConnect)
         {
             WriteValue(map.Message!.Fields[0], key);
             if (value is null)
             {
-                throw HoldsNull(map);
+                throw CreateNullItemError(map);
             }
 
             WriteValue(map.Message.Fields[1], value);
@@ -83,14 +83,14 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
             WriteField(map.Message.Fields[1], value);
         }
 
-        to.End(start);
+        to.EndDelimited(start);
     }
 
     private void WriteItems(ProtoFieldPlan field, IReadOnlyList<object?> list)
     {
         if (form.Rules.IsConnect && list.Contains(null))
         {
-            throw HoldsNull(field);
+            throw CreateNullItemError(field);
         }
 
         if (!field.Shape.IsPacked)
@@ -103,13 +103,13 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
         else if (list.Count > 0)
         {
             to.WriteTag(field.Shape.Number, ProtoWire.Length);
-            var start = to.Begin();
+            var start = to.BeginDelimited();
             for (var i = 0; i < list.Count; i++)
             {
-                to.WriteBits(field.Shape.Wire, BitsOf(field, list[i]));
+                to.WriteBits(field.Shape.Wire, EncodeScalar(field, list[i]));
             }
 
-            to.End(start);
+            to.EndDelimited(start);
         }
     }
 
@@ -119,7 +119,7 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
         to.WriteTag(field.Shape.Number, field.Shape.Wire);
         if (field.Shape.IsScalar)
         {
-            to.WriteBits(field.Shape.Wire, BitsOf(field, value));
+            to.WriteBits(field.Shape.Wire, EncodeScalar(field, value));
             return;
         }
 
@@ -136,12 +136,12 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
                 to.WriteTag(field.Shape.Number, ProtoWire.EndGroup);
                 break;
             case ProtoKind.Message:
-                var start = to.Begin();
+                var start = to.BeginDelimited();
                 WriteMessage(field, value);
-                to.End(start);
+                to.EndDelimited(start);
                 break;
             default:
-                throw Wrong(field, value!);
+                throw CreateMismatchError(field, value!);
         }
     }
 
@@ -171,7 +171,7 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
         }
         else
         {
-            throw Wrong(field, value);
+            throw CreateMismatchError(field, value);
         }
     }
 
@@ -182,10 +182,10 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
         to.WriteContent(unscaled);
         if (!form.Rules.IsConnect)
         {
-            WriteNumber(2, type.Precision);
+            WriteVarintUnlessZero(2, type.Precision);
         }
 
-        WriteNumber(3, type.Scale);
+        WriteVarintUnlessZero(3, type.Scale);
     }
 
     /// <param name="number">Days or milliseconds.</param>
@@ -209,16 +209,16 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
         if (field.Type.Kind == DataKind.Time)
         {
             // The fields of google.type.TimeOfDay: hours, minutes, seconds, nanos.
-            WriteNumber(1, seconds / TimeSpan.SecondsPerHour);
-            WriteNumber(2, seconds / TimeSpan.SecondsPerMinute % TimeSpan.MinutesPerHour);
-            WriteNumber(3, seconds % TimeSpan.SecondsPerMinute);
-            WriteNumber(4, nanos);
+            WriteVarintUnlessZero(1, seconds / TimeSpan.SecondsPerHour);
+            WriteVarintUnlessZero(2, seconds / TimeSpan.SecondsPerMinute % TimeSpan.MinutesPerHour);
+            WriteVarintUnlessZero(3, seconds % TimeSpan.SecondsPerMinute);
+            WriteVarintUnlessZero(4, nanos);
         }
         else
         {
             // The fields of google.protobuf.Timestamp.
-            WriteNumber(1, seconds);
-            WriteNumber(2, nanos);
+            WriteVarintUnlessZero(1, seconds);
+            WriteVarintUnlessZero(2, nanos);
         }
     }
 
@@ -234,12 +234,12 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
         }
 
         var date = DateOnly.FromDayNumber((int)dayNumber);
-        WriteNumber(1, date.Year);
-        WriteNumber(2, date.Month);
-        WriteNumber(3, date.Day);
+        WriteVarintUnlessZero(1, date.Year);
+        WriteVarintUnlessZero(2, date.Month);
+        WriteVarintUnlessZero(3, date.Day);
     }
 
-    private void WriteNumber(int fieldNumber, long value)
+    private void WriteVarintUnlessZero(int fieldNumber, long value)
     {
         if (value != 0)
         {
@@ -248,14 +248,14 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
         }
     }
 
-    private bool IsEmpty(ProtoFieldPlan field, object value) => field.Shape.Kind switch
+    private bool IsDefaultValue(ProtoFieldPlan field, object value) => field.Shape.Kind switch
     {
         ProtoKind.String => value is "",
         ProtoKind.Bytes => value is byte[] { Length: 0 },
-        _ => field.Shape.IsScalar && BitsOf(field, value) == 0,
+        _ => field.Shape.IsScalar && EncodeScalar(field, value) == 0,
     };
 
-    private ulong BitsOf(ProtoFieldPlan field, object? value)
+    private ulong EncodeScalar(ProtoFieldPlan field, object? value)
     {
         switch (field.Shape.Kind, value)
         {
@@ -273,7 +273,7 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
             case (_, long or int or short or sbyte) when IsIntegerKind(field.Shape.Kind):
                 return EncodeInteger(field, value);
             default:
-                throw Wrong(field, value);
+                throw CreateMismatchError(field, value);
         }
     }
 
@@ -290,16 +290,16 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
         };
         if (!isInRange)
         {
-            throw Wrong(field, value);
+            throw CreateMismatchError(field, value);
         }
 
         var usesZigzag = field.Shape.Kind is ProtoKind.SInt32 or ProtoKind.SInt64;
         return usesZigzag ? (ulong)((integer << 1) ^ (integer >> 63)) : (ulong)integer;
     }
 
-    private static FormatException HoldsNull(ProtoFieldPlan field) =>
+    private static FormatException CreateNullItemError(ProtoFieldPlan field) =>
         new($"The {(field.IsMap ? "map" : "list")} '{field.Shape.Name}' holds null, which Protobuf cannot write.");
 
-    private FormatException Wrong(ProtoFieldPlan field, object value) =>
+    private FormatException CreateMismatchError(ProtoFieldPlan field, object value) =>
         new($"{form.Describe(value)} is no value of the Protobuf field '{field.Shape.Name}' ({field.Shape.Kind.ToString().ToLowerInvariant()}).");
 }
