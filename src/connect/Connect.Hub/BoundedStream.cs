@@ -5,7 +5,7 @@ internal sealed class BoundedStream(Stream inner, long max, string what) : Strea
 {
     public const long MaxPackage = 1L << 30;
 
-    private long _written;
+    private long _writtenBytes;
 
     public override bool CanRead => false;
 
@@ -25,13 +25,13 @@ internal sealed class BoundedStream(Stream inner, long max, string what) : Strea
 
     public override void Write(ReadOnlySpan<byte> buffer)
     {
-        Count(buffer.Length);
+        CountAgainstLimit(buffer.Length);
         inner.Write(buffer);
     }
 
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        Count(buffer.Length);
+        CountAgainstLimit(buffer.Length);
         return inner.WriteAsync(buffer, cancellationToken);
     }
 
@@ -56,13 +56,13 @@ internal sealed class BoundedStream(Stream inner, long max, string what) : Strea
         base.Dispose(disposing);
     }
 
-    private void Count(int bytes)
+    private void CountAgainstLimit(int bytes)
     {
-        if (_written + bytes > max)
+        if (_writtenBytes + bytes > max)
         {
             throw new HubException($"{what} is refused: it has more than {max >> 20} MiB.");
         }
 
-        _written += bytes;
+        _writtenBytes += bytes;
     }
 }

@@ -15,9 +15,9 @@ public static class BuiltInPackages
 
     /// <returns>Each package with the names of its classes, for searches.</returns>
     public static IEnumerable<(PluginPackage Package, string Classes)> List(IEnumerable<Assembly> builtIn) =>
-        new PluginCatalog([.. builtIn]).All.GroupBy(plugin => plugin.Type.Assembly).Select(PackageOf);
+        new PluginCatalog([.. builtIn]).All.GroupBy(plugin => plugin.Type.Assembly).Select(DescribeAssembly);
 
-    private static (PluginPackage Package, string Classes) PackageOf(IGrouping<Assembly, Plugin> group)
+    private static (PluginPackage Package, string Classes) DescribeAssembly(IGrouping<Assembly, Plugin> group)
     {
         var kinds = group.Select(plugin => KindOf(plugin.Kind)).ToHashSet();
         var package = new PluginPackage(

@@ -25,7 +25,7 @@ internal static class CatalogHash
             return null;
         }
 
-        if (HashIn(entry) is { } hash)
+        if (ReadSha512(entry) is { } hash)
         {
             return hash;
         }
@@ -45,10 +45,10 @@ internal static class CatalogHash
         var http = (await feed.GetResourceAsync<HttpSourceResource>(cancellation))!.HttpSource;
         var request = new HttpSourceRequest(leaf, NullLogger.Instance) { IgnoreNotFounds = true };
         var catalogEntry = await http.GetJObjectAsync(request, NullLogger.Instance, cancellation);
-        return catalogEntry is null ? null : HashIn(catalogEntry);
+        return catalogEntry is null ? null : ReadSha512(catalogEntry);
     }
 
-    private static byte[]? HashIn(JObject entry)
+    private static byte[]? ReadSha512(JObject entry)
     {
         if ((string?)entry["packageHash"] is not { } hash)
         {

@@ -15,7 +15,7 @@ internal static class MachineFiles
     private static readonly NuGetFramework Framework = NuGetFramework.Parse($"net{Environment.Version.ToString(2)}");
 
     /// <summary>This machine's runtime identifiers, from the most specific to the most general.</summary>
-    private static readonly string[] Systems = FindSystems();
+    private static readonly string[] RuntimeIds = FindRuntimeIds();
 
     /// <param name="files">All paths in the package, with forward slashes.</param>
     /// <returns>The paths to install, by target file name.</returns>
@@ -30,21 +30,21 @@ internal static class MachineFiles
         var portableAssemblies = entries
             .Where(entry => entry.Parts is [Library, _, _])
             .Select(entry => (Framework: entry.Parts[1], entry.Path));
-        AddFiles(Nearest(portableAssemblies));
+        AddFiles(FilterByNearestFramework(portableAssemblies));
 
         // Assemblies for a more specific runtime come later, and so replace the others.
-        foreach (var runtimeId in Systems.Reverse())
+        foreach (var runtimeId in RuntimeIds.Reverse())
         {
             var runtimeAssemblies = entries
                 .Where(entry => entry.Parts is [Runtimes, _, Library, _, _] && entry.Parts[1] == runtimeId)
                 .Select(entry => (Framework: entry.Parts[3], entry.Path));
-            AddFiles(Nearest(runtimeAssemblies));
+            AddFiles(FilterByNearestFramework(runtimeAssemblies));
         }
 
         var nativeLibraries = entries
             .Where(entry => entry.Parts is [Runtimes, _, Native, _])
             .ToLookup(entry => entry.Parts[1], entry => entry.Path);
-        if (Systems.FirstOrDefault(nativeLibraries.Contains) is { } mostSpecificId)
+        if (RuntimeIds.FirstOrDefault(nativeLibraries.Contains) is { } mostSpecificId)
         {
             AddFiles(nativeLibraries[mostSpecificId]);
         }
@@ -61,7 +61,7 @@ internal static class MachineFiles
         }
     }
 
-    private static IEnumerable<string> Nearest(IEnumerable<(string Framework, string Path)> files)
+    private static IEnumerable<string> FilterByNearestFramework(IEnumerable<(string Framework, string Path)> files)
     {
         var groups = files.GroupBy(file => file.Framework)
             .Select(group => (Framework: NuGetFramework.ParseFolder(group.Key), Paths: group.Select(entry => entry.Path))).ToList();
@@ -69,7 +69,7 @@ internal static class MachineFiles
         return groups.Where(group => group.Framework.Equals(nearest)).SelectMany(group => group.Paths);
     }
 
-    private static string[] FindSystems()
+    private static string[] FindRuntimeIds()
     {
         var processor = RuntimeInformation.ProcessArchitecture.ToString().ToLowerInvariant();
         return [.. GetSystemNames().SelectMany(system => new[] { $"{system}-{processor}", system }), "any"];

@@ -9,7 +9,7 @@ namespace Milena.Connect.Hub;
 public static class PackageBundle
 {
     /// <summary>A fixed timestamp, so that the same packages always give the same bytes.</summary>
-    private static readonly DateTimeOffset NoTime = new(2000, 1, 1, 0, 0, 0, TimeSpan.Zero);
+    private static readonly DateTimeOffset EntryTimestamp = new(2000, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     /// <summary>Creates a plug-in's folder with the files that this machine needs, whole or not at all.</summary>
     /// <param name="findProblem">Inspects the files. Returns why they are not a plug-in, or null.</param>
@@ -41,7 +41,7 @@ public static class PackageBundle
             }
 
             var entry = zip.CreateEntry($"{package.Identity.Id}/{package.Identity.Version.ToNormalizedString()}", CompressionLevel.NoCompression);
-            entry.LastWriteTime = NoTime;
+            entry.LastWriteTime = EntryTimestamp;
             await using var target = await entry.OpenAsync(cancellation);
             await source.CopyToAsync(target, cancellation);
         }

@@ -15,7 +15,7 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
     private const int PageSize = 100;
 
     /// <summary>The limit of a search. A feed with more connectors must be searched by keyword.</summary>
-    private const int MaxFound = 2000;
+    private const int MaxSearchResults = 2000;
 
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
@@ -33,7 +33,7 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
 
     /// <returns>Empty where the feed does not have the package.</returns>
     /// <exception cref="FeedException">The feed does not respond.</exception>
-    public Task<List<NuGetVersion>> VersionsAsync(string id, CancellationToken cancellation) =>
+    public Task<List<NuGetVersion>> ListVersionsAsync(string id, CancellationToken cancellation) =>
         RequestAsync<FindPackageByIdResource, List<NuGetVersion>>(WaitTimeout, cancellation, async (packages, cancellationToken) =>
         {
             var versions = await packages.GetAllVersionsAsync(id, _cache, NullLogger.Instance, cancellationToken) ?? [];
@@ -41,7 +41,7 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
         });
 
     /// <exception cref="FeedException">The feed does not respond.</exception>
-    public Task<FindPackageByIdDependencyInfo> DependenciesAsync(PackageIdentity package, CancellationToken cancellation) =>
+    public Task<FindPackageByIdDependencyInfo> GetDependenciesAsync(PackageIdentity package, CancellationToken cancellation) =>
         RequestAsync<FindPackageByIdResource, FindPackageByIdDependencyInfo>(WaitTimeout, cancellation, async (packages, cancellationToken) =>
             await packages.GetDependencyInfoAsync(package.Id, package.Version, _cache, NullLogger.Instance, cancellationToken)
                 ?? throw new FeedException($"{Name} lists {package}, and does not have it."));
@@ -79,7 +79,7 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
         PackageSearchResource search, CancellationToken cancellation)
     {
         var plugins = new List<PluginPackage>();
-        for (var skip = 0; skip < MaxFound; skip += PageSize)
+        for (var skip = 0; skip < MaxSearchResults; skip += PageSize)
         {
             var filter = new SearchFilter(includePrerelease: true);
             var results = await search.SearchAsync(
@@ -125,7 +125,7 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
             return Convert.FromBase64String(base64.Trim());
         }
 
-        return await GuardAsync(WaitTimeout, cancellation,
+        return await RunWithTimeoutAsync(WaitTimeout, cancellation,
             cancellationToken => CatalogHash.FindAsync(_repository, package, _cache, cancellationToken));
     }
 
@@ -133,7 +133,7 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
         TimeSpan timeout, CancellationToken cancellation, Func<TResource, CancellationToken, Task<TResult>> request)
         where TResource : class, INuGetResource
     {
-        return GuardAsync(timeout, cancellation, async cancellationToken =>
+        return RunWithTimeoutAsync(timeout, cancellation, async cancellationToken =>
         {
             var resource = await _repository.GetResourceAsync<TResource>(cancellationToken)
                 ?? throw new FeedException($"{Name} is no NuGet feed, or one that cannot be searched.");
@@ -143,7 +143,7 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
 
     /// <summary>Runs a request, and reports its timeout or failure as a <see cref="FeedException"/>.</summary>
     /// <param name="timeout">The timeout for the whole response.</param>
-    private async Task<T> GuardAsync<T>(TimeSpan timeout, CancellationToken cancellation, Func<CancellationToken, Task<T>> request)
+    private async Task<T> RunWithTimeoutAsync<T>(TimeSpan timeout, CancellationToken cancellation, Func<CancellationToken, Task<T>> request)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         limit.CancelAfter(timeout);

@@ -34,7 +34,7 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
         var chosenVersions = new Dictionary<string, NuGetVersion>(StringComparer.OrdinalIgnoreCase);
         for (var round = 0; round < MaxRounds; round++)
         {
-            if (await WalkAsync(root, chosenVersions, cancellation) is { } packages)
+            if (await WalkDependenciesAsync(root, chosenVersions, cancellation) is { } packages)
             {
                 return packages;
             }
@@ -45,10 +45,10 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
 
     /// <summary>Walks the dependencies with the versions chosen so far.</summary>
     /// <returns>Null if a version was raised, because the dependencies may now differ.</returns>
-    private async Task<List<ChosenPackage>?> WalkAsync(PackageIdentity root, Dictionary<string, NuGetVersion> chosenVersions, CancellationToken cancellation)
+    private async Task<List<ChosenPackage>?> WalkDependenciesAsync(PackageIdentity root, Dictionary<string, NuGetVersion> chosenVersions, CancellationToken cancellation)
     {
         var needs = new Dictionary<string, List<(PackageIdentity By, VersionRange Range)>>(StringComparer.OrdinalIgnoreCase);
-        List<ChosenPackage> packages = [await GetAsync(root, cancellation)];
+        List<ChosenPackage> packages = [await GetPackageAsync(root, cancellation)];
         // Breadth first: the list grows while it is walked.
         for (var i = 0; i < packages.Count; i++)
         {
@@ -65,7 +65,7 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
                 ranges.Add((package.Identity, dependency.VersionRange));
                 if (!chosenVersions.TryGetValue(dependency.Id, out var version) || !dependency.VersionRange.Satisfies(version))
                 {
-                    chosenVersions[dependency.Id] = await ChooseAsync(dependency.Id, ranges, atLeast: version, cancellation);
+                    chosenVersions[dependency.Id] = await ChooseVersionAsync(dependency.Id, ranges, atLeast: version, cancellation);
                     if (!isNew)
                     {
                         return null;
@@ -74,7 +74,7 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
 
                 if (isNew)
                 {
-                    packages.Add(await GetAsync(new PackageIdentity(dependency.Id, chosenVersions[dependency.Id]), cancellation));
+                    packages.Add(await GetPackageAsync(new PackageIdentity(dependency.Id, chosenVersions[dependency.Id]), cancellation));
                     if (packages.Count > MaxPackages)
                     {
                         throw new HubException($"{root} is refused: it needs more than {MaxPackages} packages.");
@@ -86,10 +86,10 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
         return packages;
     }
 
-    private async Task<NuGetVersion> ChooseAsync(
+    private async Task<NuGetVersion> ChooseVersionAsync(
         string id, List<(PackageIdentity By, VersionRange Range)> needs, NuGetVersion? atLeast, CancellationToken cancellation)
     {
-        var (_, versions) = await VersionsOfAsync(id, feeds, cancellation);
+        var (_, versions) = await FindVersionsAsync(id, feeds, cancellation);
         if (versions.Count == 0)
         {
             throw new HubException($"{needs[0].By} needs {id}, which no source has. Add a feed or a folder that has it.");
@@ -119,7 +119,7 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
         }
 
         var rootFeeds = feeds.Take(pluginFeeds).ToList();
-        var (_, versions) = await VersionsOfAsync(id, rootFeeds, cancellation);
+        var (_, versions) = await FindVersionsAsync(id, rootFeeds, cancellation);
         if (versions.Count == 0)
         {
             throw new HubException($"There is no package {id} in {string.Join(", ", rootFeeds.Select(feed => feed.Name))}. Try: milena connect search");
@@ -138,7 +138,7 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
 
     private static string FormatNewest(List<NuGetVersion> versions) => string.Join(", ", versions.TakeLast(10));
 
-    private async Task<(PackageFeed? Feed, List<NuGetVersion> Versions)> VersionsOfAsync(
+    private async Task<(PackageFeed? Feed, List<NuGetVersion> Versions)> FindVersionsAsync(
         string id, IReadOnlyList<PackageFeed> candidateFeeds, CancellationToken cancellation)
     {
         if (_versions.TryGetValue(id, out var cached))
@@ -148,7 +148,7 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
 
         foreach (var feed in candidateFeeds)
         {
-            if (await feed.VersionsAsync(id, cancellation) is { Count: > 0 } versions)
+            if (await feed.ListVersionsAsync(id, cancellation) is { Count: > 0 } versions)
             {
                 _versions[id] = (feed, versions);
                 return (feed, versions);
@@ -159,12 +159,12 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
         return _versions[id];
     }
 
-    private async Task<ChosenPackage> GetAsync(PackageIdentity identity, CancellationToken cancellation)
+    private async Task<ChosenPackage> GetPackageAsync(PackageIdentity identity, CancellationToken cancellation)
     {
         if (!_packages.TryGetValue(identity, out var package))
         {
-            var feed = (await VersionsOfAsync(identity.Id, feeds, cancellation)).Feed!;
-            var dependencyInfo = await feed.DependenciesAsync(identity, cancellation);
+            var feed = (await FindVersionsAsync(identity.Id, feeds, cancellation)).Feed!;
+            var dependencyInfo = await feed.GetDependenciesAsync(identity, cancellation);
             var group = NuGetFrameworkUtility.GetNearest(dependencyInfo.DependencyGroups, Framework, dependencyGroup => dependencyGroup.TargetFramework);
             package = new ChosenPackage(dependencyInfo.PackageIdentity, feed, [.. group?.Packages ?? []]);
             _packages[identity] = package;

@@ -13,22 +13,22 @@ public sealed class PluginHub : IDisposable
     /// </param>
     /// <exception cref="HubException">A folder does not exist, or NuGet's configuration cannot be read.</exception>
     public PluginHub(IReadOnlyList<string> sources)
-        : this(sources, LoadConfigured())
+        : this(sources, LoadConfiguredSources())
     {
     }
 
     internal PluginHub(IReadOnlyList<string> sources, IReadOnlyList<PackageSource> configured)
     {
-        var explicitSources = sources.Select(SourceOf).ToList();
+        var explicitSources = sources.Select(ParseSource).ToList();
         _feeds = [.. explicitSources.Concat(configured).DistinctBy(source => source.Source).Select(source => new PackageFeed(source))];
-        GivenCount = explicitSources.Count > 0 ? explicitSources.Count : _feeds.Count;
+        PluginFeedCount = explicitSources.Count > 0 ? explicitSources.Count : _feeds.Count;
     }
 
     /// <summary>
     /// How many of the first feeds are searched for plug-ins. If feeds are given explicitly, plug-ins come only from
     /// them, and the other feeds supply dependencies.
     /// </summary>
-    private int GivenCount { get; }
+    private int PluginFeedCount { get; }
 
     /// <summary>A hub that asks these feeds and folders and no others, also for what a plug-in needs.</summary>
     /// <exception cref="HubException">A folder does not exist.</exception>
@@ -41,7 +41,7 @@ public sealed class PluginHub : IDisposable
     {
         var packages = new List<PluginPackage>();
         var problems = new List<FeedException>();
-        foreach (var feed in _feeds.Take(GivenCount))
+        foreach (var feed in _feeds.Take(PluginFeedCount))
         {
             try
             {
@@ -65,7 +65,7 @@ public sealed class PluginHub : IDisposable
         string id, string? version, PluginInstaller into, IReadOnlyDictionary<string, string?> provided, Func<string, string?> findProblem,
         CancellationToken cancellation = default)
     {
-        var packages = await ResolveAsync(id, version, provided, cancellation);
+        var packages = await ResolvePackagesAsync(id, version, provided, cancellation);
         return await into.InstallAsync(packages, findProblem, cancellation);
     }
 
@@ -77,13 +77,13 @@ public sealed class PluginHub : IDisposable
     public async Task DownloadAsync(
         string id, string? version, IReadOnlyDictionary<string, string?> provided, string bundle, CancellationToken cancellation = default)
     {
-        var packages = await ResolveAsync(id, version, provided, cancellation);
+        var packages = await ResolvePackagesAsync(id, version, provided, cancellation);
         await PackageBundle.WriteAsync(packages, bundle, cancellation);
     }
 
     public void Dispose() => _feeds.ForEach(feed => feed.Dispose());
 
-    private async Task<IReadOnlyList<ChosenPackage>> ResolveAsync(
+    private async Task<IReadOnlyList<ChosenPackage>> ResolvePackagesAsync(
         string id, string? version, IReadOnlyDictionary<string, string?> provided, CancellationToken cancellation)
     {
         if (!PackageIdValidator.IsValidPackageId(id))
@@ -91,7 +91,7 @@ public sealed class PluginHub : IDisposable
             throw new HubException($"'{id}' is no name of a package. Try: milena connect search");
         }
 
-        var packages = await new PackageGraph(_feeds, GivenCount, provided).ResolveAsync(id, version, cancellation);
+        var packages = await new PackageGraph(_feeds, PluginFeedCount, provided).ResolveAsync(id, version, cancellation);
 
         // The id in the package's manifest becomes a folder name, so it must be the id that was validated.
         if (!packages[0].Identity.Id.Equals(id, StringComparison.OrdinalIgnoreCase))
@@ -102,7 +102,7 @@ public sealed class PluginHub : IDisposable
         return packages;
     }
 
-    private static List<PackageSource> LoadConfigured()
+    private static List<PackageSource> LoadConfiguredSources()
     {
         try
         {
@@ -115,11 +115,11 @@ public sealed class PluginHub : IDisposable
         }
     }
 
-    private static PackageSource SourceOf(string source)
+    private static PackageSource ParseSource(string source)
     {
         if (Uri.TryCreate(source, UriKind.Absolute, out var address) && !address.IsFile)
         {
-            return FeedAt(address);
+            return CreateFeedSource(address);
         }
 
         if (!Directory.Exists(source))
@@ -131,7 +131,7 @@ public sealed class PluginHub : IDisposable
     }
 
     /// <summary>Takes a user and a password out of the address, because messages name it.</summary>
-    private static PackageSource FeedAt(Uri address)
+    private static PackageSource CreateFeedSource(Uri address)
     {
         var url = address.OriginalString;
         if (address.UserInfo.Length > 0)

@@ -15,15 +15,15 @@ internal sealed record PackageCopy(PackageIdentity Identity, Func<string, Task> 
 /// <param name="root">As <c>plugin.path</c> names it. It need not exist.</param>
 public sealed class PluginInstaller(string root)
 {
-    private const string Description = ".nuspec";
+    private const string ManifestExtension = ".nuspec";
 
     /// <summary>The prefix of unfinished folders. Workers skip folders whose names start with a dot.</summary>
-    private const string Unfinished = ".installing-";
+    private const string StagingPrefix = ".installing-";
 
     /// <summary>
     /// A file that is held open during an installation. It distinguishes the leftovers of a killed process from a running installation.
     /// </summary>
-    private const string Mark = "installing";
+    private const string LockFileName = "installing";
 
     /// <summary>The installed plug-ins, ordered by name and version. Folders that were not installed from a package are skipped.</summary>
     public IReadOnlyList<InstalledPlugin> List()
@@ -35,7 +35,7 @@ public sealed class PluginInstaller(string root)
 
         var folders = Directory.EnumerateDirectories(root).Where(folder => !Path.GetFileName(folder).StartsWith('.'));
         var plugins = folders
-            .Select(Read)
+            .Select(ReadInstalledPlugin)
             .OfType<InstalledPlugin>()
             .OrderBy(plugin => plugin.Package.Id, StringComparer.OrdinalIgnoreCase)
             .ThenBy(plugin => NuGet.Versioning.NuGetVersion.Parse(plugin.Package.Version));
@@ -66,7 +66,7 @@ public sealed class PluginInstaller(string root)
             try
             {
                 // Hide the folder with one rename, so that no worker finds it half deleted.
-                var hiddenFolder = Path.Combine(root, Unfinished + Guid.NewGuid().ToString("N"));
+                var hiddenFolder = Path.Combine(root, StagingPrefix + Guid.NewGuid().ToString("N"));
                 Directory.Move(plugin.Folder, hiddenFolder);
                 Directory.Delete(hiddenFolder, recursive: true);
             }
@@ -106,19 +106,19 @@ public sealed class PluginInstaller(string root)
         IReadOnlyList<PackageCopy> packages, string target, Func<string, string?> findProblem, CancellationToken cancellation)
     {
         var identity = packages[0].Identity;
-        var stagingFolder = Path.Combine(root, Unfinished + Guid.NewGuid().ToString("N"));
+        var stagingFolder = Path.Combine(root, StagingPrefix + Guid.NewGuid().ToString("N"));
         try
         {
             Directory.CreateDirectory(stagingFolder);
             DeleteLeftovers(except: stagingFolder);
-            var lockFile = Path.Combine(stagingFolder, Mark);
+            var lockFile = Path.Combine(stagingFolder, LockFileName);
             await using (new FileStream(lockFile, FileMode.CreateNew, FileAccess.Write, FileShare.None))
             {
                 foreach (var package in packages)
                 {
                     var file = Path.Combine(stagingFolder, $"{Guid.NewGuid():N}.nupkg");
                     await package.CopyAsync(file);
-                    await UnpackAsync(package, file, stagingFolder, withManifest: package == packages[0], cancellation);
+                    await UnpackPackageAsync(package, file, stagingFolder, withManifest: package == packages[0], cancellation);
                     File.Delete(file);
                 }
 
@@ -131,7 +131,7 @@ public sealed class PluginInstaller(string root)
             File.Delete(lockFile);
             DiskSync.SyncFolder(stagingFolder);
             Directory.Move(stagingFolder, target);
-            return Read(target) ?? throw new HubException($"{target} has lost its description. Remove the folder, and install {identity.Id} again.");
+            return ReadInstalledPlugin(target) ?? throw new HubException($"{target} has lost its description. Remove the folder, and install {identity.Id} again.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or PackagingException)
         {
@@ -148,14 +148,14 @@ public sealed class PluginInstaller(string root)
 
     private void DeleteLeftovers(string except)
     {
-        foreach (var folder in Directory.EnumerateDirectories(root, $"{Unfinished}*").Where(folder => folder != except))
+        foreach (var folder in Directory.EnumerateDirectories(root, $"{StagingPrefix}*").Where(folder => folder != except))
         {
             try
             {
-                if (File.Exists(Path.Combine(folder, Mark)))
+                if (File.Exists(Path.Combine(folder, LockFileName)))
                 {
                     // Throws while an installation holds the file.
-                    using var lockProbe = new FileStream(Path.Combine(folder, Mark), FileMode.Open, FileAccess.Write, FileShare.None);
+                    using var lockProbe = new FileStream(Path.Combine(folder, LockFileName), FileMode.Open, FileAccess.Write, FileShare.None);
                 }
 
                 Directory.Delete(folder, recursive: true);
@@ -167,11 +167,11 @@ public sealed class PluginInstaller(string root)
         }
     }
 
-    private static async Task UnpackAsync(PackageCopy package, string file, string folder, bool withManifest, CancellationToken cancellation)
+    private static async Task UnpackPackageAsync(PackageCopy package, string file, string folder, bool withManifest, CancellationToken cancellation)
     {
         using var reader = new PackageArchiveReader(file);
         var files = reader.GetFiles().ToList();
-        if (files.Find(Leaves) is { } escapingPath)
+        if (files.Find(CanEscapeFolder) is { } escapingPath)
         {
             throw new HubException($"{package.Identity} is refused: its file '{escapingPath}' would lie outside of the plug-in's folder.");
         }
@@ -192,7 +192,7 @@ public sealed class PluginInstaller(string root)
         var filesToInstall = MachineFiles.Choose(files).ToList();
         if (withManifest)
         {
-            var manifestName = FileNames.AvoidDevice(package.Identity.Id + Description);
+            var manifestName = FileNames.AvoidDevice(package.Identity.Id + ManifestExtension);
             filesToInstall.Add(KeyValuePair.Create(manifestName, files.First(IsManifest)));
         }
 
@@ -214,16 +214,16 @@ public sealed class PluginInstaller(string root)
     }
 
     private static bool IsManifest(string path) =>
-        !path.Contains('/') && path.EndsWith(Description, StringComparison.OrdinalIgnoreCase);
+        !path.Contains('/') && path.EndsWith(ManifestExtension, StringComparison.OrdinalIgnoreCase);
 
-    private static bool Leaves(string path) =>
+    private static bool CanEscapeFolder(string path) =>
         path.Contains('\\', StringComparison.Ordinal) || path.Contains(':', StringComparison.Ordinal) || path.StartsWith('/')
             || path.Split('/').Contains("..");
 
     /// <returns>Null for a folder without a package manifest.</returns>
-    private static InstalledPlugin? Read(string folder)
+    private static InstalledPlugin? ReadInstalledPlugin(string folder)
     {
-        if (Directory.EnumerateFiles(folder, $"*{Description}").FirstOrDefault() is not { } file)
+        if (Directory.EnumerateFiles(folder, $"*{ManifestExtension}").FirstOrDefault() is not { } file)
         {
             return null;
         }

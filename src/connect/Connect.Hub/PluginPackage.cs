@@ -15,9 +15,9 @@ public sealed record PluginPackage(string Id, string Version, string Description
     public const string Tag = "milena-connect";
 
     private const string BuiltInTag = "built-in";
-    private const string BuiltInIds = "Milena.Connectors.";
+    private const string BuiltInIdPrefix = "Milena.Connectors.";
 
-    private static readonly char[] Separators = [' ', ',', ';', '\t', '\r', '\n'];
+    private static readonly char[] TagSeparators = [' ', ',', ';', '\t', '\r', '\n'];
     private static readonly char[] Whitespace = [' ', '\t', '\r', '\n'];
 
     public static IReadOnlyList<string> AllKinds { get; } = ["source", "sink", "transform", "converter", "database"];
@@ -32,24 +32,24 @@ public sealed record PluginPackage(string Id, string Version, string Description
     /// <returns>Null for a package without the tag.</returns>
     public static PluginPackage? Of(string id, string version, string? description, string? tags)
     {
-        var tagSet = (tags ?? "").Split(Separators, StringSplitOptions.RemoveEmptyEntries).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var tagSet = (tags ?? "").Split(TagSeparators, StringSplitOptions.RemoveEmptyEntries).ToHashSet(StringComparer.OrdinalIgnoreCase);
         if (!tagSet.Contains(Tag))
         {
             return null;
         }
 
         // Any publisher can set a tag, so also require Milena's own id prefix.
-        var isBuiltIn = tagSet.Contains(BuiltInTag) && id.StartsWith(BuiltInIds, StringComparison.OrdinalIgnoreCase);
+        var isBuiltIn = tagSet.Contains(BuiltInTag) && id.StartsWith(BuiltInIdPrefix, StringComparison.OrdinalIgnoreCase);
         var support = isBuiltIn ? SupportLevel.BuiltIn : SupportLevel.Community;
-        return new PluginPackage(id, version, OneLine(description), [.. AllKinds.Where(tagSet.Contains)], support);
+        return new PluginPackage(id, version, CollapseWhitespace(description), [.. AllKinds.Where(tagSet.Contains)], support);
     }
 
     /// <summary>The same package with what its publisher says about itself. Empty texts count as none.</summary>
     internal PluginPackage With(string? authors, string? license, string? projectUrl) =>
-        this with { Authors = OrNull(authors), License = OrNull(license), ProjectUrl = OrNull(projectUrl) };
+        this with { Authors = NormalizeOptionalText(authors), License = NormalizeOptionalText(license), ProjectUrl = NormalizeOptionalText(projectUrl) };
 
-    private static string? OrNull(string? text) => OneLine(text) is { Length: > 0 } line ? line : null;
+    private static string? NormalizeOptionalText(string? text) => CollapseWhitespace(text) is { Length: > 0 } line ? line : null;
 
-    private static string OneLine(string? text) =>
+    private static string CollapseWhitespace(string? text) =>
         string.Join(' ', (text ?? "").Split(Whitespace, StringSplitOptions.RemoveEmptyEntries));
 }

@@ -72,7 +72,7 @@ public sealed record ConnectSettings(IReadOnlyDictionary<string, string?> Worker
         : ReadStateTopics();
 
     /// <returns>Null on a node without authentication, unless its settings ask for the confinement.</returns>
-    internal AllowedFolders? FoldersOf(bool hasLogins)
+    internal AllowedFolders? CreateAllowedFolders(bool hasLogins)
     {
         var isConfined = hasLogins || HasStrictFolders || FileFolders.Count > 0;
         return isConfined ? new AllowedFolders(FileFolders, HasStrictFolders) : null;

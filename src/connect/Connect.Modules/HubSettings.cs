@@ -14,7 +14,7 @@ public sealed class HubSettings
     private const string InstallersKey = "milena.connect.hub.installers";
 
     /// <summary>Readers of the topic see signed records, and could find a short key by brute force.</summary>
-    private const int ShortestKey = 32;
+    private const int MinKeyLength = 32;
 
     /// <summary>Null on a node that takes no plug-ins from its cluster.</summary>
     public string? Key { get; private init; }
@@ -31,19 +31,19 @@ public sealed class HubSettings
     {
         var key = own.GetValueOrDefault(SecretKey) is { Length: > 0 } given ? given : null;
         var installers = own.Users(InstallersKey);
-        var isKeyTooShort = key is { Length: < ShortestKey };
+        var isKeyTooShort = key is { Length: < MinKeyLength };
         var isKeyMissing = key is null && installers.Count > 0;
         if (isKeyTooShort || isKeyMissing)
         {
             throw new StartupException(
-                $"{SecretKey} needs at least {ShortestKey} random characters, the same on all nodes: try openssl rand -hex 32.");
+                $"{SecretKey} needs at least {MinKeyLength} random characters, the same on all nodes: try openssl rand -hex 32.");
         }
 
         var feeds = SettingDefinition.SplitList(own.GetValueOrDefault(FeedsKey, ""));
-        return new HubSettings { Key = key, Installers = installers, Feeds = [.. feeds.Select(FeedOf)] };
+        return new HubSettings { Key = key, Installers = installers, Feeds = [.. feeds.Select(ParseFeed)] };
     }
 
-    private static string FeedOf(string feed)
+    private static string ParseFeed(string feed)
     {
         if (!feed.Contains("://", StringComparison.Ordinal))
         {

@@ -12,7 +12,7 @@ namespace Milena.Connect.Modules;
 internal sealed class NodePackages(IEnumerable<Assembly> builtIn, IReadOnlyList<string> pluginPath, IReadOnlyList<string> feeds) : IPackageBundles
 {
     private readonly Lazy<List<ConnectorPackage>> _builtIn =
-        new(() => [.. BuiltInPackages.List(builtIn).Select(entry => Of(entry.Package, PackageState.BuiltIn))]);
+        new(() => [.. BuiltInPackages.List(builtIn).Select(entry => ToConnectorPackage(entry.Package, PackageState.BuiltIn))]);
 
     public bool HasFeeds => feeds.Count > 0;
 
@@ -20,7 +20,7 @@ internal sealed class NodePackages(IEnumerable<Assembly> builtIn, IReadOnlyList<
     public async Task<ConnectorPackages> FindAsync(bool withFeeds, CancellationToken cancellation)
     {
         var installed = pluginPath.SelectMany(path => new PluginInstaller(path).List())
-            .Select(plugin => Of(plugin.Package, PackageState.Installed) with { Folder = plugin.Folder });
+            .Select(plugin => ToConnectorPackage(plugin.Package, PackageState.Installed) with { Folder = plugin.Folder });
         List<ConnectorPackage> localPackages = [.. _builtIn.Value, .. installed];
         if (!withFeeds)
         {
@@ -33,7 +33,7 @@ internal sealed class NodePackages(IEnumerable<Assembly> builtIn, IReadOnlyList<
             var (packages, problems) = await hub.FindAsync(cancellation);
             // An installation takes a package from the first feed that has it.
             var feedPackages = packages.DistinctBy(package => package.Id, StringComparer.OrdinalIgnoreCase)
-                .Select(package => Of(package, PackageState.Available));
+                .Select(package => ToConnectorPackage(package, PackageState.Available));
             return new ConnectorPackages([.. localPackages, .. feedPackages], [.. problems.Select(problem => problem.Message)]);
         }
         catch (HubException e)
@@ -57,7 +57,7 @@ internal sealed class NodePackages(IEnumerable<Assembly> builtIn, IReadOnlyList<
         }
         catch (HubException e)
         {
-            throw Rejection(e);
+            throw ToHttpError(e);
         }
     }
 
@@ -66,21 +66,21 @@ internal sealed class NodePackages(IEnumerable<Assembly> builtIn, IReadOnlyList<
         try
         {
             var plugin = await PackageBundle.UnpackAsync(bundle, folder, PluginFolder.FindProblem, cancellation);
-            return Of(plugin.Package, PackageState.Installed);
+            return ToConnectorPackage(plugin.Package, PackageState.Installed);
         }
         catch (HubException e)
         {
-            throw Rejection(e);
+            throw ToHttpError(e);
         }
     }
 
-    private static RejectedException Rejection(HubException error)
+    private static RejectedException ToHttpError(HubException error)
     {
         var status = error is FeedException ? StatusCodes.Status502BadGateway : StatusCodes.Status400BadRequest;
         return new RejectedException(status, error.Message, error);
     }
 
-    private static ConnectorPackage Of(PluginPackage package, PackageState state) =>
+    private static ConnectorPackage ToConnectorPackage(PluginPackage package, PackageState state) =>
         new(package.Id, package.Version, package.Description, package.Kinds, state)
         {
             IsOfMilena = package.Support == SupportLevel.BuiltIn,

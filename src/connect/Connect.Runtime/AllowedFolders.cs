@@ -17,14 +17,14 @@ public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
     /// <param name="isStored">Whether the stored connector already has this setting's value.</param>
     internal IEnumerable<ConfigProblem> FindProblems(
         Connector connector, IReadOnlyDictionary<string, string?> settings, Func<string, bool> isStored) =>
-        FindOutside(connector, settings).Where(problem => isStrict || !isStored(problem.Name));
+        FindForbiddenPaths(connector, settings).Where(problem => isStrict || !isStored(problem.Name));
 
     /// <summary>Checks a connector or task that starts. Its settings may have reached the config topic in any way.</summary>
     /// <returns>A warning; null if all paths are allowed.</returns>
     /// <exception cref="ConfigException">A path is outside, and the worker is strict.</exception>
     internal string? CheckStart(Connector connector, IReadOnlyDictionary<string, string?> settings)
     {
-        if (FindOutside(connector, settings).FirstOrDefault() is not { } problem)
+        if (FindForbiddenPaths(connector, settings).FirstOrDefault() is not { } problem)
         {
             return null;
         }
@@ -70,7 +70,7 @@ public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
         return !Path.IsPathRooted(relative) && relative.Split(Path.DirectorySeparatorChar)[0] != "..";
     }
 
-    private IEnumerable<ConfigProblem> FindOutside(Connector connector, IReadOnlyDictionary<string, string?> settings)
+    private IEnumerable<ConfigProblem> FindForbiddenPaths(Connector connector, IReadOnlyDictionary<string, string?> settings)
     {
         var files = connector.Config
             .Where(key => key.IsPath)
@@ -84,7 +84,7 @@ public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
         }
 
         return files
-            .Where(file => file.Path is null || !Allows(file.Path))
+            .Where(file => file.Path is null || !IsAllowed(file.Path))
             .DistinctBy(file => file.Name)
             .Select(file => new ConfigProblem(file.Name, DescribeForbiddenFile(file)));
 
@@ -112,7 +112,7 @@ public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
         return $"{problem} {FoldersKey} allows {string.Join(", ", folders)}.";
     }
 
-    private bool Allows(string path)
+    private bool IsAllowed(string path)
     {
         try
         {

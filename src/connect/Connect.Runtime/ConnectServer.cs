@@ -28,7 +28,7 @@ public sealed class ConnectServer : IAsyncDisposable
     {
         _options = options;
         _logs = new LogLevels(logs, options.LogLevel);
-        _requests = new ConnectRequests(WorkerAsync);
+        _requests = new ConnectRequests(WaitForWorkerAsync);
         _connectors = new ConnectorEndpoints(_requests);
     }
 
@@ -43,7 +43,7 @@ public sealed class ConnectServer : IAsyncDisposable
     /// </summary>
     public TimeSpan LeaveTimeout { get; private set; } = CloseTimeout;
 
-    private Worker Opened
+    private Worker OpenWorker
     {
         get
         {
@@ -79,7 +79,7 @@ public sealed class ConnectServer : IAsyncDisposable
     /// <exception cref="Api.ConfigException">The worker's settings are wrong, or its offset file cannot be used.</exception>
     public void Open(MilenaClient client, ISchemaRegistry? schemas, ActorSystem system, TimeProvider? time = null)
     {
-        LeaveTimeout = WorkerTimes.GraceOf(_options.Settings) + CloseTimeout;
+        LeaveTimeout = WorkerTimes.ReadShutdownTimeout(_options.Settings) + CloseTimeout;
         var worker = new Worker(client, schemas, system, _host.Address.Authority, _options, _logs, time ?? TimeProvider.System);
         worker.Store.LogLevelRequested += (logger, level) => _logs.Set(logger, level);
         worker.Start();
@@ -109,7 +109,7 @@ public sealed class ConnectServer : IAsyncDisposable
     {
         if (_opened.Task.IsCompletedSuccessfully)
         {
-            await Opened.LeaveAsync();
+            await OpenWorker.LeaveAsync();
         }
     }
 
@@ -117,7 +117,7 @@ public sealed class ConnectServer : IAsyncDisposable
     /// Closes the client's connections at once, as a kill of the process would. <see cref="DisposeAsync"/> then commits nothing, and waits neither
     /// for the cluster nor for tasks.
     /// </summary>
-    public Task AbortAsync() => _opened.Task.IsCompletedSuccessfully ? Opened.AbortAsync() : Task.CompletedTask;
+    public Task AbortAsync() => _opened.Task.IsCompletedSuccessfully ? OpenWorker.AbortAsync() : Task.CompletedTask;
 
     /// <summary>Stops this worker's connectors and tasks. Other workers take them over.</summary>
     public async ValueTask DisposeAsync()
@@ -125,19 +125,19 @@ public sealed class ConnectServer : IAsyncDisposable
         await _host.DisposeAsync();
         if (_opened.Task.IsCompletedSuccessfully)
         {
-            await Opened.DisposeAsync();
+            await OpenWorker.DisposeAsync();
         }
 
         _logs.Dispose();
     }
 
     /// <inheritdoc cref="ConnectStore.NextStatusChange"/>
-    internal Task NextStatusChange() => Opened.Store.NextStatusChange();
+    internal Task NextStatusChange() => OpenWorker.Store.NextStatusChange();
 
     /// <inheritdoc cref="ConnectStore.NextCommit"/>
-    internal Task NextCommit() => Opened.Store.NextCommit();
+    internal Task NextCommit() => OpenWorker.Store.NextCommit();
 
-    private async Task<Worker> WorkerAsync(CancellationToken cancellation)
+    private async Task<Worker> WaitForWorkerAsync(CancellationToken cancellation)
     {
         try
         {

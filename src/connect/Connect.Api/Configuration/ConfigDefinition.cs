@@ -45,7 +45,7 @@ public sealed class ConfigDefinition : IReadOnlyCollection<ConfigKey>
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
     public ConfigValues Parse(IReadOnlyDictionary<string, string?> settings)
     {
-        var results = Check(settings, out var values);
+        var results = ParseAndValidate(settings, out var values);
         if (results.FirstOrDefault(result => result.Errors.Count > 0) is { } invalidResult)
         {
             throw new ConfigException(invalidResult.Errors[0]);
@@ -55,14 +55,14 @@ public sealed class ConfigDefinition : IReadOnlyCollection<ConfigKey>
     }
 
     /// <summary>Checks every setting, and reports all errors.</summary>
-    public IReadOnlyList<ConfigResult> Validate(IReadOnlyDictionary<string, string?> settings) => Check(settings, out _);
+    public IReadOnlyList<ConfigResult> Validate(IReadOnlyDictionary<string, string?> settings) => ParseAndValidate(settings, out _);
 
     /// <summary>The settings in the order in which they were added.</summary>
     public IEnumerator<ConfigKey> GetEnumerator() => _keys.GetEnumerator();
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
-    private List<ConfigResult> Check(IReadOnlyDictionary<string, string?> settings, out ConfigValues values)
+    private List<ConfigResult> ParseAndValidate(IReadOnlyDictionary<string, string?> settings, out ConfigValues values)
     {
         var parsed = new Dictionary<string, object?>();
         var problems = new Dictionary<string, string>();

@@ -21,7 +21,7 @@ internal static class ConfigParser
         }
 
         var isPassword = key.Type == ConfigType.Password;
-        var value = Read(key, isPassword ? text : text.Trim());
+        var value = ParseValue(key, isPassword ? text : text.Trim());
         if (key.AllowedValues.Count > 0)
         {
             EnsureAllowed(key, value as IReadOnlyList<string> ?? [text.Trim()]);
@@ -48,7 +48,7 @@ internal static class ConfigParser
         }
     }
 
-    private static object Read(ConfigKey key, string text) => key.Type switch
+    private static object ParseValue(ConfigKey key, string text) => key.Type switch
     {
         ConfigType.Boolean => ParseBoolean(key, text),
         ConfigType.Int => ParseNumber<int>(key, text, NumberStyles.AllowLeadingSign),

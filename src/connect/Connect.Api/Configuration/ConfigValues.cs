@@ -19,7 +19,7 @@ public sealed class ConfigValues
     public IReadOnlyDictionary<string, string?> Settings { get; }
 
     /// <summary>The value of a string, class or password setting; null if it has none.</summary>
-    public string? Find(string name) => ValueOf(name) switch
+    public string? Find(string name) => GetValue(name) switch
     {
         null => null,
         Password password => password.Value,
@@ -29,15 +29,15 @@ public sealed class ConfigValues
 
     /// <inheritdoc cref="Find"/>
     /// <exception cref="ConfigException">The setting has no value.</exception>
-    public string GetString(string name) => Find(name) ?? throw Missing(name);
+    public string GetString(string name) => Find(name) ?? throw CreateMissingSettingError(name);
 
     /// <summary>The value of a setting of type Boolean.</summary>
     /// <exception cref="ConfigException">The setting has no value.</exception>
-    public bool GetBoolean(string name) => ValueOf(name) as bool? ?? throw Missing(name);
+    public bool GetBoolean(string name) => GetValue(name) as bool? ?? throw CreateMissingSettingError(name);
 
     /// <summary>The value of a setting of type Short, Int or Long.</summary>
     /// <exception cref="ConfigException">The setting has no value.</exception>
-    public long GetLong(string name) => Convert.ToInt64(ValueOf(name) ?? throw Missing(name), CultureInfo.InvariantCulture);
+    public long GetLong(string name) => Convert.ToInt64(GetValue(name) ?? throw CreateMissingSettingError(name), CultureInfo.InvariantCulture);
 
     /// <inheritdoc cref="GetLong"/>
     public int GetInt(string name) => checked((int)GetLong(name));
@@ -48,12 +48,12 @@ public sealed class ConfigValues
 
     /// <summary>The value of a numeric setting, as a double.</summary>
     /// <exception cref="ConfigException">The setting has no value.</exception>
-    public double GetDouble(string name) => Convert.ToDouble(ValueOf(name) ?? throw Missing(name), CultureInfo.InvariantCulture);
+    public double GetDouble(string name) => Convert.ToDouble(GetValue(name) ?? throw CreateMissingSettingError(name), CultureInfo.InvariantCulture);
 
     /// <summary>The items of a list; empty if the setting has no value.</summary>
-    public IReadOnlyList<string> GetList(string name) => ValueOf(name) as IReadOnlyList<string> ?? [];
+    public IReadOnlyList<string> GetList(string name) => GetValue(name) as IReadOnlyList<string> ?? [];
 
-    private object? ValueOf(string name)
+    private object? GetValue(string name)
     {
         if (_definition.Find(name) is null)
         {
@@ -63,7 +63,7 @@ public sealed class ConfigValues
         return _values.GetValueOrDefault(name);
     }
 
-    private static ConfigException Missing(string name) => new($"The required setting \"{name}\" is missing.");
+    private static ConfigException CreateMissingSettingError(string name) => new($"The required setting \"{name}\" is missing.");
 }
 
 /// <summary>A secret: no log and no response shows it.</summary>

@@ -24,7 +24,7 @@ public static class DataValues
         {
             if (!schema.IsOptional && schema.Default is null)
             {
-                throw new DataException($"{Subject(place)} must have a value, because its schema is not optional.");
+                throw new DataException($"{DescribePlace(place)} must have a value, because its schema is not optional.");
             }
 
             return;
@@ -32,13 +32,13 @@ public static class DataValues
 
         if (!IsOfType(schema, value))
         {
-            throw new DataException($"{Subject(place)} must be {Describe(schema)}, and it is {value.GetType().Name}.");
+            throw new DataException($"{DescribePlace(place)} must be {DescribeExpectedType(schema)}, and it is {value.GetType().Name}.");
         }
 
         switch (value)
         {
-            case Struct inner when !inner.Schema.Equals(schema) && !ShapeOf(inner.Schema).Equals(ShapeOf(schema)):
-                throw new DataException($"{Subject(place)} is a struct of another schema: {inner.Schema}, and not {schema}.");
+            case Struct inner when !inner.Schema.Equals(schema) && !StripFieldOptions(inner.Schema).Equals(StripFieldOptions(schema)):
+                throw new DataException($"{DescribePlace(place)} is a struct of another schema: {inner.Schema}, and not {schema}.");
             case IReadOnlyList<object?> list when schema.ValueSchema is { } element:
                 foreach (var item in list)
                 {
@@ -58,7 +58,7 @@ public static class DataValues
     }
 
     /// <summary>The schema without the optionality and default that a field adds to it.</summary>
-    private static Schema ShapeOf(Schema schema) => schema with { IsOptional = true, Default = null };
+    private static Schema StripFieldOptions(Schema schema) => schema with { IsOptional = true, Default = null };
 
     private static bool IsOfType(Schema schema, object value) => (schema.Name, schema.Type) switch
     {
@@ -81,12 +81,12 @@ public static class DataValues
         _ => false,
     };
 
-    private static string Describe(Schema schema) => schema.Type switch
+    private static string DescribeExpectedType(Schema schema) => schema.Type switch
     {
         SchemaType.Array => "an IReadOnlyList<object?>",
         SchemaType.Map => "an IReadOnlyDictionary<object, object?>",
         _ => schema.ToString(),
     };
 
-    private static string Subject(string? place) => place is null ? "The value" : $"The field '{place}'";
+    private static string DescribePlace(string? place) => place is null ? "The value" : $"The field '{place}'";
 }

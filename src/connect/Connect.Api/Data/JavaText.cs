@@ -15,10 +15,10 @@ public static class JavaText
     public const string TimestampFormat = "yyyy-MM-dd'T'HH:mm:ss.fff'Z'";
 
     /// <summary>Numbers with more digits before the point are written with an exponent.</summary>
-    private const int MaxPlain = 7;
+    private const int MaxPlainPower = 7;
 
     /// <summary>Numbers with this many leading zeros after the point (the count is negated) are written with an exponent.</summary>
-    private const int MinPlain = -3;
+    private const int MinPlainPower = -3;
 
     /// <summary>
     /// Formats a value. Bytes become Base64 and times ISO 8601, because Java's own strings for them are useless or depend on the machine.
@@ -42,11 +42,11 @@ public static class JavaText
 
     /// <summary>The shortest text that reads as the same number, with a point as in Java: <c>1.0</c>.</summary>
     public static string Of(double number) =>
-        double.IsFinite(number) ? WithPoint(number.ToString("R", CultureInfo.InvariantCulture)) : NotFinite(number);
+        double.IsFinite(number) ? FormatFinite(number.ToString("R", CultureInfo.InvariantCulture)) : FormatNonFinite(number);
 
     /// <inheritdoc cref="Of(double)"/>
     public static string Of(float number) =>
-        float.IsFinite(number) ? WithPoint(number.ToString("R", CultureInfo.InvariantCulture)) : NotFinite(number);
+        float.IsFinite(number) ? FormatFinite(number.ToString("R", CultureInfo.InvariantCulture)) : FormatNonFinite(number);
 
     private static IEnumerable<string> FormatNonNullFields(Struct fields)
     {
@@ -59,7 +59,7 @@ public static class JavaText
         }
     }
 
-    private static string NotFinite(double number) => number switch
+    private static string FormatNonFinite(double number) => number switch
     {
         double.PositiveInfinity => "Infinity",
         double.NegativeInfinity => "-Infinity",
@@ -67,7 +67,7 @@ public static class JavaText
     };
 
     /// <param name="shortest">The shortest round-trip form of the number, as .NET writes it: 1E+20, 0.5, 12.</param>
-    private static string WithPoint(string shortest)
+    private static string FormatFinite(string shortest)
     {
         var sign = shortest[0] == '-' ? "-" : "";
         var text = shortest.AsSpan(sign.Length);
@@ -92,7 +92,7 @@ public static class JavaText
         // The number is 0.DIGITS times ten to the power of this.
         var power = exponent + integerLength - (allDigits.Length - digits.Length);
         digits = digits.TrimEnd('0');
-        if (power is > MaxPlain or <= MinPlain)
+        if (power is > MaxPlainPower or <= MinPlainPower)
         {
             var fraction = digits.Length > 1 ? digits[1..] : "0";
             return $"{sign}{digits[0]}.{fraction}E{power - 1}";

@@ -133,7 +133,7 @@ public sealed record PlainJson
 
                 json.WriteEndObject();
                 break;
-            case IReadOnlyDictionary<object, object?> map when IsObject(schema, map):
+            case IReadOnlyDictionary<object, object?> map when IsWrittenAsObject(schema, map):
                 WriteObject(json, schema, map, depth + 1);
                 break;
             case IReadOnlyDictionary<object, object?> map:
@@ -161,8 +161,8 @@ public sealed record PlainJson
             case null:
                 json.WriteNullValue();
                 break;
-            case string text when KeepsSurrogates(text):
-                json.WriteRawValue(Quote(text), skipInputValidation: true);
+            case string text when HasLoneSurrogateToKeep(text):
+                json.WriteRawValue(QuoteWithEscapedSurrogates(text), skipInputValidation: true);
                 break;
             case string text:
                 json.WriteStringValue(text);
@@ -226,7 +226,7 @@ public sealed record PlainJson
         json.WriteStringValue(text);
     }
 
-    private bool IsObject(Schema? schema, IReadOnlyDictionary<object, object?> map) => (Maps, schema) switch
+    private bool IsWrittenAsObject(Schema? schema, IReadOnlyDictionary<object, object?> map) => (Maps, schema) switch
     {
         (JsonMaps.Objects, _) => true,
         (JsonMaps.Entries, not null) => schema.KeySchema?.Type == SchemaType.String,
@@ -236,7 +236,7 @@ public sealed record PlainJson
 
     private void WriteObject(Utf8JsonWriter json, Schema? schema, IReadOnlyDictionary<object, object?> map, int depth)
     {
-        if (map.Keys.Any(key => key is string name && KeepsSurrogates(name)))
+        if (map.Keys.Any(key => key is string name && HasLoneSurrogateToKeep(name)))
         {
             WriteRawObject(json, schema, map, depth);
             return;
@@ -245,7 +245,7 @@ public sealed record PlainJson
         json.WriteStartObject();
         foreach (var (key, item) in map)
         {
-            json.WritePropertyName(NameOf(schema?.KeySchema, key, depth));
+            json.WritePropertyName(FormatPropertyName(schema?.KeySchema, key, depth));
             Write(json, schema?.ValueSchema, item, depth);
         }
 
@@ -259,7 +259,7 @@ public sealed record PlainJson
         foreach (var (key, item) in map)
         {
             raw.Write(raw.WrittenCount == 0 ? "{"u8 : ","u8);
-            Encoding.UTF8.GetBytes($"{Quote(NameOf(schema?.KeySchema, key, depth))}:", raw);
+            Encoding.UTF8.GetBytes($"{QuoteWithEscapedSurrogates(FormatPropertyName(schema?.KeySchema, key, depth))}:", raw);
             raw.Write(ToUtf8(schema?.ValueSchema, item, depth).Span);
         }
 
@@ -293,7 +293,7 @@ public sealed record PlainJson
     }
 
     /// <summary>A key of a map as a name: its JSON without quotes around it. Bytes are their text, or Base64 if they are no UTF-8.</summary>
-    private string NameOf(Schema? schema, object key, int depth)
+    private string FormatPropertyName(Schema? schema, object key, int depth)
     {
         switch (key)
         {
@@ -315,7 +315,7 @@ public sealed record PlainJson
     }
 
     /// <summary>Whether the text has half a surrogate pair to keep, which <see cref="Utf8JsonWriter"/> would replace.</summary>
-    private bool KeepsSurrogates(ReadOnlySpan<char> text)
+    private bool HasLoneSurrogateToKeep(ReadOnlySpan<char> text)
     {
         if (ReplacesLoneSurrogates)
         {
@@ -338,7 +338,7 @@ public sealed record PlainJson
     private static int IndexOfSurrogate(ReadOnlySpan<char> text) => text.IndexOfAnyInRange('\uD800', '\uDFFF');
 
     /// <summary>A JSON string in which each surrogate is an escape.</summary>
-    private static string Quote(ReadOnlySpan<char> text)
+    private static string QuoteWithEscapedSurrogates(ReadOnlySpan<char> text)
     {
         var quoted = new StringBuilder("\"");
         for (var at = IndexOfSurrogate(text); at >= 0; at = IndexOfSurrogate(text))

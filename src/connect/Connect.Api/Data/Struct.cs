@@ -31,10 +31,10 @@ public sealed class Struct : IEquatable<Struct>
     /// <exception cref="DataException">There is no such field, or the value is not of its type.</exception>
     public object? this[string field]
     {
-        get => this[IndexOf(field)];
+        get => this[GetFieldIndex(field)];
         set
         {
-            var index = IndexOf(field);
+            var index = GetFieldIndex(field);
             DataValues.Check(Schema.Fields[index].Schema, value, field);
             _values[index] = value;
         }
@@ -45,7 +45,7 @@ public sealed class Struct : IEquatable<Struct>
     public object? this[int index] => _values[index] ?? Schema.Fields[index].Schema.Default;
 
     /// <summary>A field's value without the default of its schema.</summary>
-    public object? WithoutDefault(string field) => _values[IndexOf(field)];
+    public object? WithoutDefault(string field) => _values[GetFieldIndex(field)];
 
     /// <summary>Makes sure that the fields fit the schema.</summary>
     /// <exception cref="DataException">A field that must have a value has none.</exception>
@@ -77,7 +77,7 @@ public sealed class Struct : IEquatable<Struct>
         return $"Struct{{{string.Join(',', assignments)}}}";
     }
 
-    private int IndexOf(string field)
+    private int GetFieldIndex(string field)
     {
         var index = Schema.IndexOf(field);
         if (index < 0)

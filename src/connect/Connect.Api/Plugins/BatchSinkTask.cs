@@ -8,10 +8,10 @@ namespace Milena.Connect.Api;
 /// <param name="subject">The subject under which the status says that the task waits, such as <c>database</c>.</param>
 public abstract class BatchSinkTask(string subject) : SinkTask
 {
-    private readonly HashSet<RecordOrigin> _done = [];
+    private readonly HashSet<RecordOrigin> _doneOrigins = [];
 
     /// <summary>The records of the last request that failed, and may have been written all the same.</summary>
-    private HashSet<RecordOrigin> _interrupted = [];
+    private HashSet<RecordOrigin> _interruptedOrigins = [];
     private bool _isWaiting;
 
     /// <summary>What the worker offers. It is set before <see cref="StartAsync(ConfigValues, CancellationToken)"/>.</summary>
@@ -37,7 +37,7 @@ public abstract class BatchSinkTask(string subject) : SinkTask
 
         try
         {
-            var pendingRecords = _done.Count == 0 ? records : [.. records.Where(record => !IsDone(record))];
+            var pendingRecords = _doneOrigins.Count == 0 ? records : [.. records.Where(record => !IsDone(record))];
             await WriteAsync(pendingRecords, cancellation).ConfigureAwait(false);
         }
         catch (RetriableException e)
@@ -49,8 +49,8 @@ public abstract class BatchSinkTask(string subject) : SinkTask
         }
 
         // A topic that is created again has other records at the same offsets.
-        _done.Clear();
-        _interrupted.Clear();
+        _doneOrigins.Clear();
+        _interruptedOrigins.Clear();
         if (_isWaiting)
         {
             _isWaiting = false;
@@ -61,12 +61,12 @@ public abstract class BatchSinkTask(string subject) : SinkTask
     /// <inheritdoc/>
     public override ValueTask CloseAsync(IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation)
     {
-        _done.RemoveWhere(origin => partitions.Contains(new SinkPartition(origin.Topic, origin.Partition)));
+        _doneOrigins.RemoveWhere(origin => partitions.Contains(new SinkPartition(origin.Topic, origin.Partition)));
         return ValueTask.CompletedTask;
     }
 
     /// <summary>Whether a record was written or rejected by a call of <see cref="PutAsync"/> that then failed.</summary>
-    public bool IsDone(SinkRecord record) => _done.Contains(record.Origin);
+    public bool IsDone(SinkRecord record) => _doneOrigins.Contains(record.Origin);
 
     /// <summary>Called once, before any records are put. An exception fails the task.</summary>
     protected abstract Task StartAsync(ConfigValues config, CancellationToken cancellation);
@@ -82,7 +82,7 @@ public abstract class BatchSinkTask(string subject) : SinkTask
         IReadOnlyList<T> batch, Func<T, SinkRecord> recordOf, Func<IReadOnlyList<T>, Task> write, CancellationToken cancellation)
     {
         // Repeat an interrupted request with exactly the same records, so that a deduplicating server recognizes it.
-        var repeatedCount = batch.TakeWhile(item => _interrupted.Contains(recordOf(item).Origin)).Count();
+        var repeatedCount = batch.TakeWhile(item => _interruptedOrigins.Contains(recordOf(item).Origin)).Count();
         await BatchSplitter.WriteAsync([.. batch.Take(repeatedCount)], WritePartAsync, RejectItemAsync).ConfigureAwait(false);
         await BatchSplitter.WriteAsync([.. batch.Skip(repeatedCount)], WritePartAsync, RejectItemAsync).ConfigureAwait(false);
 
@@ -97,16 +97,16 @@ public abstract class BatchSinkTask(string subject) : SinkTask
             }
             catch (Exception e) when (e is not DataException)
             {
-                _interrupted = [.. origins];
+                _interruptedOrigins = [.. origins];
                 throw;
             }
 
-            _done.UnionWith(origins);
+            _doneOrigins.UnionWith(origins);
         }
     }
 
     /// <summary>Notes that a record is written, or needs no writing.</summary>
-    protected void MarkDone(SinkRecord record) => _done.Add(record.Origin);
+    protected void MarkDone(SinkRecord record) => _doneOrigins.Add(record.Origin);
 
     /// <summary>Leaves out and counts a record because a setting of the sink asks for that, whatever <c>errors.tolerance</c> is.</summary>
     protected void Drop(SinkRecord record, string cause)

@@ -60,7 +60,7 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
 
         if (schema is null)
         {
-            return ReadPlain(value);
+            return ReadSchemaless(value);
         }
 
         if (schema.Name == LogicalTypes.Decimal && value.ValueKind == JsonValueKind.Number)
@@ -71,22 +71,22 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
         return LogicalValues.ToLogical(schema, ReadPhysical(schema, value));
     }
 
-    private static DataException TypeMismatch(Schema schema, JsonElement value) =>
-        new($"Expected a value of type {schema}, but found {value.ValueKind}: {Shortened(value.GetRawText())}");
+    private static DataException CreateTypeMismatchError(Schema schema, JsonElement value) =>
+        new($"Expected a value of type {schema}, but found {value.ValueKind}: {TruncateForMessage(value.GetRawText())}");
 
-    private static string Shortened(string text) => text.Length > MaxQuotedLength ? $"{text[..MaxQuotedLength]}…" : text;
+    private static string TruncateForMessage(string text) => text.Length > MaxQuotedLength ? $"{text[..MaxQuotedLength]}…" : text;
 
     private static BigDecimal ReadDecimal(JsonElement value)
     {
         if (!BigDecimal.TryParse(value.GetRawText(), out var number))
         {
-            throw new DataException($"{Shortened(value.GetRawText())} has too many digits for a decimal number.");
+            throw new DataException($"{TruncateForMessage(value.GetRawText())} has too many digits for a decimal number.");
         }
 
         return number;
     }
 
-    private bool Fits(Schema schema, JsonElement json) => (schema.Type, json.ValueKind) switch
+    private bool CanReadAs(Schema schema, JsonElement json) => (schema.Type, json.ValueKind) switch
     {
         (SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32 or SchemaType.Int64, JsonValueKind.Number) => json.TryGetInt64(out _),
         (SchemaType.Float32 or SchemaType.Float64, JsonValueKind.Number) => true,
@@ -96,15 +96,15 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
         (SchemaType.Bytes, JsonValueKind.String) => json.TryGetBytesFromBase64(out _),
         (SchemaType.Bytes, JsonValueKind.Number) => schema.Name == LogicalTypes.Decimal,
         (SchemaType.Array, JsonValueKind.Array) => true,
-        (SchemaType.Map, JsonValueKind.Object) => IsObject(schema),
-        (SchemaType.Map, JsonValueKind.Array) => !IsObject(schema),
+        (SchemaType.Map, JsonValueKind.Object) => IsWrittenAsObject(schema),
+        (SchemaType.Map, JsonValueKind.Array) => !IsWrittenAsObject(schema),
         (SchemaType.Struct, JsonValueKind.Object) => json.EnumerateObject().All(member => schema.IndexOf(member.Name) >= 0),
         _ => false,
     };
 
-    private bool IsObject(Schema map) => map.KeySchema is { Type: SchemaType.String } key && !(isConfluent && key.IsOptional);
+    private bool IsWrittenAsObject(Schema map) => map.KeySchema is { Type: SchemaType.String } key && !(isConfluent && key.IsOptional);
 
-    private bool IsChoice(Schema? schema) => isConfluent && schema?.Name == JsonSchemaNames.OneOf;
+    private bool IsOneOf(Schema? schema) => isConfluent && schema?.Name == JsonSchemaNames.OneOf;
 
     private void WritePhysical(Utf8JsonWriter json, Schema? schema, object value)
     {
@@ -141,7 +141,7 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
             case (null or SchemaType.Bytes, byte[] bytes):
                 json.WriteBase64StringValue(bytes);
                 break;
-            case (SchemaType.Struct, Struct choice) when IsChoice(schema):
+            case (SchemaType.Struct, Struct choice) when IsOneOf(schema):
                 var chosen = choice.Schema.Fields.FirstOrDefault(field => choice[field.Name] is not null)
                     ?? throw new DataException("None of the alternatives has a value.");
                 Write(json, chosen.Schema, choice[chosen.Name]);
@@ -193,7 +193,7 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
     /// <summary>A map with non-string keys is written as a list of pairs.</summary>
     private void WriteMap(Utf8JsonWriter json, Schema? schema, IReadOnlyDictionary<object, object?> map)
     {
-        var isObject = schema is null ? map.Keys.All(key => key is string) : IsObject(schema);
+        var isObject = schema is null ? map.Keys.All(key => key is string) : IsWrittenAsObject(schema);
         if (isObject)
         {
             json.WriteStartObject();
@@ -235,14 +235,14 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
         json.WriteEndArray();
     }
 
-    private object? ReadPlain(JsonElement value) => value.ValueKind switch
+    private object? ReadSchemaless(JsonElement value) => value.ValueKind switch
     {
         JsonValueKind.True => true,
         JsonValueKind.False => false,
         JsonValueKind.String => value.GetString(),
         JsonValueKind.Number when value.GetRawText().AsSpan().IndexOfAny('.', 'e', 'E') >= 0 => value.GetDouble(),
         JsonValueKind.Number when value.TryGetInt64(out var number) => number,
-        JsonValueKind.Number => throw new DataException($"The number {Shortened(value.GetRawText())} is too large for int64."),
+        JsonValueKind.Number => throw new DataException($"The number {TruncateForMessage(value.GetRawText())} is too large for int64."),
         JsonValueKind.Array => ReadList(null, value),
         JsonValueKind.Object => ReadObject(null, value),
         _ => throw new DataException($"There is no value in {value.ValueKind}."),
@@ -266,9 +266,9 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
                 return value.GetSingle();
             case (SchemaType.Float64, JsonValueKind.Number):
                 return value.GetDouble();
-            case (SchemaType.Float32, JsonValueKind.String) when NotFinite(value) is { } number:
+            case (SchemaType.Float32, JsonValueKind.String) when ParseNonFinite(value) is { } number:
                 return (float)number;
-            case (SchemaType.Float64, JsonValueKind.String) when NotFinite(value) is { } number:
+            case (SchemaType.Float64, JsonValueKind.String) when ParseNonFinite(value) is { } number:
                 return number;
             case (SchemaType.String, JsonValueKind.String):
                 return value.GetString()!;
@@ -278,27 +278,27 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
                 return ReadList(schema.ValueSchema, value);
             case (SchemaType.Map, JsonValueKind.Object) when schema.KeySchema?.Type == SchemaType.String:
                 return ReadObject(schema.ValueSchema, value);
-            case (SchemaType.Map, JsonValueKind.Array) when !IsObject(schema):
+            case (SchemaType.Map, JsonValueKind.Array) when !IsWrittenAsObject(schema):
                 return ReadPairs(schema, value);
-            case (SchemaType.Struct, _) when IsChoice(schema):
-                return ReadChoice(schema, value);
+            case (SchemaType.Struct, _) when IsOneOf(schema):
+                return ReadOneOf(schema, value);
             case (SchemaType.Struct, JsonValueKind.Object):
                 var fields = new Struct(schema);
                 foreach (var field in schema.Fields)
                 {
-                    fields[field.Name] = ReadField(field, MemberOf(value, field.Name));
+                    fields[field.Name] = ReadField(field, FindMember(value, field.Name));
                 }
 
                 return fields;
             default:
-                throw TypeMismatch(schema, value);
+                throw CreateTypeMismatchError(schema, value);
         }
     }
 
     /// <summary>An integer in any notation, such as 2.0 or 2e3. Null for a fraction, which Kafka's converter would silently cut off.</summary>
     private static long? FindInteger(JsonElement value) => JsonValues.TryGetInteger(value, out var number) ? number : null;
 
-    private static double? NotFinite(JsonElement value) => value.GetString() switch
+    private static double? ParseNonFinite(JsonElement value) => value.GetString() switch
     {
         "NaN" => double.NaN,
         "Infinity" => double.PositiveInfinity,
@@ -306,11 +306,11 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
         _ => null,
     };
 
-    private static JsonElement? MemberOf(JsonElement json, string name) => json.TryGetProperty(name, out var member) ? member : null;
+    private static JsonElement? FindMember(JsonElement json, string name) => json.TryGetProperty(name, out var member) ? member : null;
 
-    private Struct ReadChoice(Schema schema, JsonElement value)
+    private Struct ReadOneOf(Schema schema, JsonElement value)
     {
-        if (schema.Fields.FirstOrDefault(field => Fits(field.Schema, value)) is not { } chosen)
+        if (schema.Fields.FirstOrDefault(field => CanReadAs(field.Schema, value)) is not { } chosen)
         {
             throw new DataException($"{value} is none of the alternatives.");
         }
@@ -369,17 +369,17 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
     {
         if (isConfluent)
         {
-            if (entry.ValueKind != JsonValueKind.Object || MemberOf(entry, JsonSchemaNames.Key) is not { } key)
+            if (entry.ValueKind != JsonValueKind.Object || FindMember(entry, JsonSchemaNames.Key) is not { } key)
             {
                 throw new DataException($"A map's entry has to be an object with '{JsonSchemaNames.Key}' and '{JsonSchemaNames.Value}'.");
             }
 
-            return (key, MemberOf(entry, JsonSchemaNames.Value));
+            return (key, FindMember(entry, JsonSchemaNames.Value));
         }
 
         if (entry.ValueKind != JsonValueKind.Array || entry.GetArrayLength() != 2)
         {
-            throw new DataException($"A map's entry has to be a list of a key and a value, and not {Shortened(entry.GetRawText())}");
+            throw new DataException($"A map's entry has to be a list of a key and a value, and not {TruncateForMessage(entry.GetRawText())}");
         }
 
         return (entry[0], entry[1]);

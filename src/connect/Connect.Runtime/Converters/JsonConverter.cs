@@ -26,8 +26,8 @@ public sealed class JsonConverter : PlainConverter
     /// <summary>A larger buffer is not reused, so that one large value does not hold memory.</summary>
     private const int MaxReusedBytes = 1 << 16;
 
-    private static readonly JsonDocumentOptions Reading = new() { MaxDepth = MaxDepth };
-    private static readonly JsonWriterOptions Writing =
+    private static readonly JsonDocumentOptions ReaderOptions = new() { MaxDepth = MaxDepth };
+    private static readonly JsonWriterOptions WriterOptions =
         new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = MaxDepth, SkipValidation = true };
 
     /// <summary>
@@ -36,9 +36,9 @@ public sealed class JsonConverter : PlainConverter
     [ThreadStatic]
     private static (ArrayBufferWriter<byte> Buffer, Utf8JsonWriter Json)? _writer;
 
-    private ConnectJsonCodec _values = new(isDecimalNumber: false, replaceNull: true);
-    private BoundedCache<Schema, byte[]> _written = new(1);
-    private BoundedCache<string, Schema?> _read = new(1);
+    private ConnectJsonCodec _codec = new(isDecimalNumber: false, replaceNull: true);
+    private BoundedCache<Schema, byte[]> _serializedSchemas = new(1);
+    private BoundedCache<string, Schema?> _parsedSchemas = new(1);
     private bool _withSchemas = true;
     private bool _isKey;
     private Schema? _fixedSchema;
@@ -73,10 +73,10 @@ public sealed class JsonConverter : PlainConverter
     {
         _isKey = isKey;
         _withSchemas = config.GetBoolean(WithSchemas);
-        _written = new BoundedCache<Schema, byte[]>(config.GetInt(CacheSize));
-        _read = new BoundedCache<string, Schema?>(config.GetInt(CacheSize));
+        _serializedSchemas = new BoundedCache<Schema, byte[]>(config.GetInt(CacheSize));
+        _parsedSchemas = new BoundedCache<string, Schema?>(config.GetInt(CacheSize));
         var isDecimalNumber = config.GetString(DecimalFormat).Equals("NUMERIC", StringComparison.OrdinalIgnoreCase);
-        _values = new ConnectJsonCodec(isDecimalNumber, config.GetBoolean(ReplaceNull));
+        _codec = new ConnectJsonCodec(isDecimalNumber, config.GetBoolean(ReplaceNull));
         if (config.Find(SchemaContent) is { Length: > 0 } content)
         {
             try
@@ -99,7 +99,7 @@ public sealed class JsonConverter : PlainConverter
 
         if (!_withSchemas)
         {
-            return WriteJson(json => _values.Write(json, data.Schema, data.Value));
+            return WriteJson(json => _codec.Write(json, data.Schema, data.Value));
         }
 
         return WriteJson(json => WriteEnvelope(json, data));
@@ -114,16 +114,16 @@ public sealed class JsonConverter : PlainConverter
 
         try
         {
-            using var document = JsonDocument.Parse(RecordJson.Repair(bytes), Reading);
+            using var document = JsonDocument.Parse(RecordJson.Repair(bytes), ReaderOptions);
             var root = document.RootElement;
             if (!_withSchemas)
             {
-                return new SchemaAndValue(null, _values.Read(null, root));
+                return new SchemaAndValue(null, _codec.Read(null, root));
             }
 
             if (_fixedSchema is not null)
             {
-                return new SchemaAndValue(_fixedSchema, _values.Read(_fixedSchema, root));
+                return new SchemaAndValue(_fixedSchema, _codec.Read(_fixedSchema, root));
             }
 
             var hasTwoProperties = root.ValueKind == JsonValueKind.Object && root.GetPropertyCount() == 2;
@@ -136,8 +136,8 @@ public sealed class JsonConverter : PlainConverter
                         + "JSON, give the converter schemas.enable=false.");
             }
 
-            var schema = _read.GetOrAdd(schemaJson.GetRawText(), ReadSchema);
-            return new SchemaAndValue(schema, _values.Read(schema, payload));
+            var schema = _parsedSchemas.GetOrAdd(schemaJson.GetRawText(), ReadSchema);
+            return new SchemaAndValue(schema, _codec.Read(schema, payload));
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
@@ -151,7 +151,7 @@ public sealed class JsonConverter : PlainConverter
         if (_writer is not { } writer)
         {
             var buffer = new ArrayBufferWriter<byte>();
-            writer = (buffer, new Utf8JsonWriter(buffer, Writing));
+            writer = (buffer, new Utf8JsonWriter(buffer, WriterOptions));
         }
 
         _writer = null;
@@ -174,7 +174,7 @@ public sealed class JsonConverter : PlainConverter
         json.WritePropertyName(SchemaProperty);
         if (data.Schema is { } schema)
         {
-            json.WriteRawValue(_written.GetOrAdd(schema, SerializeSchema), skipInputValidation: true);
+            json.WriteRawValue(_serializedSchemas.GetOrAdd(schema, SerializeSchema), skipInputValidation: true);
         }
         else
         {
@@ -182,16 +182,16 @@ public sealed class JsonConverter : PlainConverter
         }
 
         json.WritePropertyName(PayloadProperty);
-        _values.Write(json, data.Schema, data.Value);
+        _codec.Write(json, data.Schema, data.Value);
         json.WriteEndObject();
     }
 
-    private byte[] SerializeSchema(Schema schema) => WriteJson(json => JsonSchemas.Write(json, schema, _values));
+    private byte[] SerializeSchema(Schema schema) => WriteJson(json => JsonSchemas.Write(json, schema, _codec));
 
     private Schema? ReadSchema(string text)
     {
-        using var document = JsonDocument.Parse(text, Reading);
-        return JsonSchemas.Read(document.RootElement, _values);
+        using var document = JsonDocument.Parse(text, ReaderOptions);
+        return JsonSchemas.Read(document.RootElement, _codec);
     }
 }
 

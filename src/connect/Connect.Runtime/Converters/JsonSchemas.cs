@@ -8,7 +8,7 @@ namespace Milena.Connect.Runtime;
 /// <summary>Reads and writes schemas in the JSON form of Kafka's workers.</summary>
 internal static class JsonSchemas
 {
-    private static readonly Dictionary<string, SchemaType> ByName = new()
+    private static readonly Dictionary<string, SchemaType> TypesByName = new()
     {
         ["boolean"] = SchemaType.Boolean,
         ["int8"] = SchemaType.Int8,
@@ -24,21 +24,21 @@ internal static class JsonSchemas
         ["struct"] = SchemaType.Struct,
     };
 
-    private static readonly Dictionary<SchemaType, string> Names = ByName.ToDictionary(pair => pair.Value, pair => pair.Key);
+    private static readonly Dictionary<SchemaType, string> TypeNames = TypesByName.ToDictionary(pair => pair.Value, pair => pair.Key);
 
     /// <param name="field">The name of the field, if this is the schema of a struct's field.</param>
     public static void Write(Utf8JsonWriter json, Schema schema, ConnectJsonCodec values, string? field = null)
     {
         json.WriteStartObject();
-        json.WriteString("type", Names[schema.Type]);
+        json.WriteString("type", TypeNames[schema.Type]);
         switch (schema.Type)
         {
             case SchemaType.Array:
-                WriteInner(json, "items", schema.ValueSchema, values);
+                WriteNestedSchema(json, "items", schema.ValueSchema, values);
                 break;
             case SchemaType.Map:
-                WriteInner(json, "keys", schema.KeySchema, values);
-                WriteInner(json, "values", schema.ValueSchema, values);
+                WriteNestedSchema(json, "keys", schema.KeySchema, values);
+                WriteNestedSchema(json, "values", schema.ValueSchema, values);
                 break;
             case SchemaType.Struct:
                 json.WriteStartArray("fields");
@@ -75,12 +75,12 @@ internal static class JsonSchemas
             return null;
         }
 
-        if (json.ValueKind != JsonValueKind.Object || Text(json, "type") is not { } typeName)
+        if (json.ValueKind != JsonValueKind.Object || FindString(json, "type") is not { } typeName)
         {
             throw new DataException("A schema has no \"type\".");
         }
 
-        if (!ByName.TryGetValue(typeName, out var type))
+        if (!TypesByName.TryGetValue(typeName, out var type))
         {
             throw new DataException($"Unknown schema type: {typeName}");
         }
@@ -88,9 +88,9 @@ internal static class JsonSchemas
         var schema = new Schema(type)
         {
             IsOptional = json.TryGetProperty("optional", out var optional) && optional.ValueKind == JsonValueKind.True,
-            Name = Text(json, "name"),
+            Name = FindString(json, "name"),
             Version = FindInt32(json, "version"),
-            Doc = Text(json, "doc"),
+            Doc = FindString(json, "doc"),
             Parameters = ReadParameters(json),
         };
         schema = schema.Type switch
@@ -122,7 +122,7 @@ internal static class JsonSchemas
         }
     }
 
-    private static void WriteInner(Utf8JsonWriter json, string name, Schema? schema, ConnectJsonCodec values)
+    private static void WriteNestedSchema(Utf8JsonWriter json, string name, Schema? schema, ConnectJsonCodec values)
     {
         json.WritePropertyName(name);
         if (schema is null)
@@ -145,7 +145,7 @@ internal static class JsonSchemas
         var result = new List<Field>();
         foreach (var field in fields.EnumerateArray())
         {
-            if (field.ValueKind != JsonValueKind.Object || Text(field, "field") is not { } name)
+            if (field.ValueKind != JsonValueKind.Object || FindString(field, "field") is not { } name)
             {
                 throw new DataException("A field in the schema of a struct needs its name as a text in \"field\".");
             }
@@ -187,6 +187,6 @@ internal static class JsonSchemas
         return member.TryGetInt32(out var number) ? number : null;
     }
 
-    private static string? Text(JsonElement json, string name) =>
+    private static string? FindString(JsonElement json, string name) =>
         json.TryGetProperty(name, out var text) && text.ValueKind == JsonValueKind.String ? text.GetString() : null;
 }

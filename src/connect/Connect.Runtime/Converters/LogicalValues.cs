@@ -16,7 +16,7 @@ internal static class LogicalValues
         (LogicalTypes.Date, DateOnly date) => date.DayNumber - DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber,
         (LogicalTypes.Time, TimeOnly time) => (int)(time.Ticks / TimeSpan.TicksPerMillisecond),
         (LogicalTypes.Timestamp, DateTime moment) => MillisecondsOf(moment),
-        (LogicalTypes.Decimal or LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp, _) => throw Wrong(schema, value),
+        (LogicalTypes.Decimal or LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp, _) => throw CreateTypeError(schema, value),
         _ => value,
     };
 
@@ -33,7 +33,7 @@ internal static class LogicalValues
                 (LogicalTypes.Date, int days) => DateOnly.FromDateTime(DateTime.UnixEpoch.AddDays(days)),
                 (LogicalTypes.Time, int milliseconds) => new TimeOnly(checked(milliseconds * TimeSpan.TicksPerMillisecond)),
                 (LogicalTypes.Timestamp, long milliseconds) => DateTime.UnixEpoch.AddTicks(checked(milliseconds * TimeSpan.TicksPerMillisecond)),
-                (LogicalTypes.Decimal or LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp, _) => throw Wrong(schema, value),
+                (LogicalTypes.Decimal or LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp, _) => throw CreateTypeError(schema, value),
                 _ => value,
             };
         }
@@ -49,5 +49,5 @@ internal static class LogicalValues
     public static long MillisecondsOf(DateTime moment) =>
         (moment.Ticks / TimeSpan.TicksPerMillisecond) - (DateTime.UnixEpoch.Ticks / TimeSpan.TicksPerMillisecond);
 
-    private static DataException Wrong(Schema schema, object value) => new($"Invalid type for {schema}: {value.GetType().Name}");
+    private static DataException CreateTypeError(Schema schema, object value) => new($"Invalid type for {schema}: {value.GetType().Name}");
 }

@@ -9,7 +9,7 @@ public sealed class StringConverter : PlainConverter
 {
     private const string EncodingName = "converter.encoding";
 
-    private static readonly Schema Text = Schema.String.Optional();
+    private static readonly Schema OptionalString = Schema.String.Optional();
 
     private Encoding _encoding = Encoding.UTF8;
 
@@ -18,17 +18,17 @@ public sealed class StringConverter : PlainConverter
         new(EncodingName, ConfigType.String, "The name of the character set, such as UTF-8 or ISO-8859-1.")
         {
             Default = "UTF-8", Importance = ConfigImportance.High, DisplayName = "Encoding",
-            FindProblem = value => Find((string)value) is null ? "There is no such character set" : null,
+            FindProblem = value => FindEncoding((string)value) is null ? "There is no such character set" : null,
         },
     ];
 
-    public override void Start(ConfigValues config, bool isKey) => _encoding = Find(config.GetString(EncodingName))!;
+    public override void Start(ConfigValues config, bool isKey) => _encoding = FindEncoding(config.GetString(EncodingName))!;
 
     internal override byte[]? Write(SchemaAndValue data) => data.Value is null ? null : _encoding.GetBytes(JavaText.Of(data.Value));
 
-    internal override SchemaAndValue Read(byte[]? bytes) => new(Text, bytes is null ? null : _encoding.GetString(bytes));
+    internal override SchemaAndValue Read(byte[]? bytes) => new(OptionalString, bytes is null ? null : _encoding.GetString(bytes));
 
-    private static Encoding? Find(string name)
+    private static Encoding? FindEncoding(string name)
     {
         try
         {

@@ -12,14 +12,14 @@ internal static class ValueText
     public static string Write(object? value)
     {
         var text = new StringBuilder();
-        Append(text, value, isNested: false);
+        AppendValue(text, value, isNested: false);
         return text.ToString();
     }
 
     /// <summary>Infers the type of a string. A string that matches no other type stays a string.</summary>
     public static SchemaAndValue Read(string text) => ValueTextReader.Read(text);
 
-    private static void Append(StringBuilder text, object? value, bool isNested)
+    private static void AppendValue(StringBuilder text, object? value, bool isNested)
     {
         switch (value)
         {
@@ -34,20 +34,20 @@ internal static class ValueText
                 text.Append(JavaText.Of(value));
                 break;
             case Struct fields:
-                AppendAll(text, '{', fields.Schema.Fields.Select((field, index) => ((object?)field.Name, fields[index])), '}', hasKeys: true);
+                AppendItems(text, '{', fields.Schema.Fields.Select((field, index) => ((object?)field.Name, fields[index])), '}', hasKeys: true);
                 break;
             case IReadOnlyDictionary<object, object?> map:
-                AppendAll(text, '{', map.Select(pair => ((object?)pair.Key, pair.Value)), '}', hasKeys: true);
+                AppendItems(text, '{', map.Select(pair => ((object?)pair.Key, pair.Value)), '}', hasKeys: true);
                 break;
             case IReadOnlyList<object?> list:
-                AppendAll(text, '[', list.Select(item => ((object?)null, item)), ']', hasKeys: false);
+                AppendItems(text, '[', list.Select(item => ((object?)null, item)), ']', hasKeys: false);
                 break;
             default:
                 throw new DataException($"A {value.GetType().Name} cannot be written as text.");
         }
     }
 
-    private static void AppendAll(StringBuilder text, char begin, IEnumerable<(object? Key, object? Value)> items, char end, bool hasKeys)
+    private static void AppendItems(StringBuilder text, char begin, IEnumerable<(object? Key, object? Value)> items, char end, bool hasKeys)
     {
         text.Append(begin);
         var isFirst = true;
@@ -61,11 +61,11 @@ internal static class ValueText
             isFirst = false;
             if (hasKeys)
             {
-                Append(text, key, isNested: true);
+                AppendValue(text, key, isNested: true);
                 text.Append(':');
             }
 
-            Append(text, value, isNested: true);
+            AppendValue(text, value, isNested: true);
         }
 
         text.Append(end);

@@ -17,18 +17,18 @@ internal sealed class ValueTextReader
     private const int MaxNumberLength = 1000;
 
     /// <summary>The parser of each time format, with the length of its text. The longest comes first.</summary>
-    private static readonly (int Length, Func<string, SchemaAndValue?> Read)[] Times =
+    private static readonly (int Length, Func<string, SchemaAndValue?> Read)[] TimeParsers =
     [
         (24, ParseTimestamp),
         (13, ParseTimeOfDay),
         (10, ParseDate),
     ];
 
-    private static readonly SchemaType[] Widening =
+    private static readonly SchemaType[] WideningOrder =
         [SchemaType.Int8, SchemaType.Int16, SchemaType.Int32, SchemaType.Int64, SchemaType.Float32, SchemaType.Float64];
 
     private readonly string _text;
-    private int _at;
+    private int _position;
 
     private ValueTextReader(string text) => _text = text;
 
@@ -38,7 +38,7 @@ internal sealed class ValueTextReader
         if (trimmed.Length > 0 && trimmed[0] is '[' or '{')
         {
             var reader = new ValueTextReader(trimmed);
-            if (reader.TryReadNext(0, out var collection) && reader._at == trimmed.Length)
+            if (reader.TryReadNext(0, out var collection) && reader._position == trimmed.Length)
             {
                 return collection;
             }
@@ -108,7 +108,7 @@ internal sealed class ValueTextReader
     }
 
     private static SchemaAndValue? ReadTime(string text) =>
-        Times.Where(time => time.Length == text.Length).Select(time => time.Read(text)).FirstOrDefault();
+        TimeParsers.Where(time => time.Length == text.Length).Select(time => time.Read(text)).FirstOrDefault();
 
     private static bool TryReadNumber(string word, out SchemaAndValue value)
     {
@@ -137,15 +137,15 @@ internal sealed class ValueTextReader
     }
 
     /// <summary>The schema that fits the values of both schemas; null if there is none.</summary>
-    private static Schema? Merge(Schema left, Schema right)
+    private static Schema? MergeSchemas(Schema left, Schema right)
     {
         if (left.Equals(right))
         {
             return left;
         }
 
-        var leftRank = Array.IndexOf(Widening, left.Type);
-        var rightRank = Array.IndexOf(Widening, right.Type);
+        var leftRank = Array.IndexOf(WideningOrder, left.Type);
+        var rightRank = Array.IndexOf(WideningOrder, right.Type);
         var areNumbers = leftRank >= 0 && rightRank >= 0;
         var hasLogicalType = left.Name is not null || right.Name is not null;
         if (!areNumbers || hasLogicalType)
@@ -158,13 +158,13 @@ internal sealed class ValueTextReader
 
     /// <summary>Finds the common schema of a list's items, and converts the items to it.</summary>
     /// <returns>Null if they have no common schema.</returns>
-    private static Schema? Align(IReadOnlyList<SchemaAndValue> items, out List<object?> values)
+    private static Schema? ConvertToCommonSchema(IReadOnlyList<SchemaAndValue> items, out List<object?> values)
     {
         var schemas = items.Select(item => item.Schema).OfType<Schema>().ToList();
         var common = schemas.FirstOrDefault();
         for (var i = 1; i < schemas.Count && common is not null; i++)
         {
-            common = Merge(common, schemas[i]);
+            common = MergeSchemas(common, schemas[i]);
         }
 
         values = [.. items.Select(item => item.Value)];
@@ -177,7 +177,7 @@ internal sealed class ValueTextReader
         {
             if (values[i] is { } value && items[i].Schema!.Type != common.Type)
             {
-                values[i] = Widen(value, common.Type);
+                values[i] = WidenNumber(value, common.Type);
             }
         }
 
@@ -185,7 +185,7 @@ internal sealed class ValueTextReader
         return hasNulls ? common.Optional() : common;
     }
 
-    private static object Widen(object value, SchemaType type) => type switch
+    private static object WidenNumber(object value, SchemaType type) => type switch
     {
         SchemaType.Int16 => (object)Convert.ToInt16(value, CultureInfo.InvariantCulture),
         SchemaType.Int32 => Convert.ToInt32(value, CultureInfo.InvariantCulture),
@@ -198,44 +198,44 @@ internal sealed class ValueTextReader
     {
         value = default;
         SkipSpaces();
-        if (_at == _text.Length || depth > MaxDepth)
+        if (_position == _text.Length || depth > MaxDepth)
         {
             return false;
         }
 
-        return _text[_at] switch
+        return _text[_position] switch
         {
             '"' => TryReadQuoted(out value),
             '[' => TryReadList(depth, out value),
             '{' => TryReadMap(depth, out value),
-            _ => TryReadTimeAhead(out value) || TryReadWord(NextWord(), out value),
+            _ => TryReadTimeAhead(out value) || TryReadWord(ReadNextWord(), out value),
         };
     }
 
     private bool TryReadQuoted(out SchemaAndValue value)
     {
         var content = new StringBuilder();
-        for (_at++; _at < _text.Length && _text[_at] != '"'; _at++)
+        for (_position++; _position < _text.Length && _text[_position] != '"'; _position++)
         {
-            if (_text[_at] == '\\' && _at + 1 < _text.Length && _text[_at + 1] is '"' or '\\' or ':')
+            if (_text[_position] == '\\' && _position + 1 < _text.Length && _text[_position + 1] is '"' or '\\' or ':')
             {
-                _at++;
+                _position++;
             }
 
-            content.Append(_text[_at]);
+            content.Append(_text[_position]);
         }
 
         var text = content.ToString();
         value = ReadTime(text) ?? new SchemaAndValue(Schema.String, text);
-        return TryTake('"');
+        return TryConsume('"');
     }
 
     private bool TryReadList(int depth, out SchemaAndValue value)
     {
         value = default;
         List<SchemaAndValue> items = [];
-        _at++;
-        while (!TryTake(']'))
+        _position++;
+        while (!TryConsume(']'))
         {
             if (!TryReadNext(depth + 1, out var item) || !TryEndItem(']'))
             {
@@ -245,7 +245,7 @@ internal sealed class ValueTextReader
             items.Add(item);
         }
 
-        var schema = Align(items, out var values);
+        var schema = ConvertToCommonSchema(items, out var values);
         value = new SchemaAndValue(new Schema(SchemaType.Array) { ValueSchema = schema }, values);
         return true;
     }
@@ -255,10 +255,10 @@ internal sealed class ValueTextReader
         value = default;
         List<SchemaAndValue> keys = [];
         List<SchemaAndValue> items = [];
-        _at++;
-        while (!TryTake('}'))
+        _position++;
+        while (!TryConsume('}'))
         {
-            if (!TryReadNext(depth + 1, out var key) || key.Value is null || !TryTake(':'))
+            if (!TryReadNext(depth + 1, out var key) || key.Value is null || !TryConsume(':'))
             {
                 return false;
             }
@@ -272,8 +272,8 @@ internal sealed class ValueTextReader
             items.Add(item);
         }
 
-        var keySchema = Align(keys, out var names);
-        var valueSchema = Align(items, out var values);
+        var keySchema = ConvertToCommonSchema(keys, out var names);
+        var valueSchema = ConvertToCommonSchema(items, out var values);
         var map = new Dictionary<object, object?>();
         for (var i = 0; i < names.Count; i++)
         {
@@ -287,11 +287,11 @@ internal sealed class ValueTextReader
     /// <summary>Times are tried first, because they contain colons, which otherwise end a word.</summary>
     private bool TryReadTimeAhead(out SchemaAndValue value)
     {
-        foreach (var (length, read) in Times)
+        foreach (var (length, read) in TimeParsers)
         {
-            if (char.IsAsciiDigit(_text[_at]) && _at + length <= _text.Length && read(_text.Substring(_at, length)) is { } time)
+            if (char.IsAsciiDigit(_text[_position]) && _position + length <= _text.Length && read(_text.Substring(_position, length)) is { } time)
             {
-                _at += length;
+                _position += length;
                 value = time;
                 return true;
             }
@@ -301,39 +301,39 @@ internal sealed class ValueTextReader
         return false;
     }
 
-    private string NextWord()
+    private string ReadNextWord()
     {
-        var end = _text.AsSpan(_at).IndexOfAny(",:[]{}\"");
-        var word = end < 0 ? _text[_at..] : _text.Substring(_at, end);
-        _at += word.Length;
+        var end = _text.AsSpan(_position).IndexOfAny(",:[]{}\"");
+        var word = end < 0 ? _text[_position..] : _text.Substring(_position, end);
+        _position += word.Length;
         return word.Trim();
     }
 
     /// <summary>Consumes the comma after an item. The last item may be followed by the closing bracket instead.</summary>
-    private bool TryEndItem(char closingBracket) => TryTake(',') || IsNext(closingBracket);
+    private bool TryEndItem(char closingBracket) => TryConsume(',') || IsNext(closingBracket);
 
-    private bool TryTake(char expected)
+    private bool TryConsume(char expected)
     {
         if (!IsNext(expected))
         {
             return false;
         }
 
-        _at++;
+        _position++;
         return true;
     }
 
     private bool IsNext(char expected)
     {
         SkipSpaces();
-        return _at < _text.Length && _text[_at] == expected;
+        return _position < _text.Length && _text[_position] == expected;
     }
 
     private void SkipSpaces()
     {
-        while (_at < _text.Length && char.IsWhiteSpace(_text[_at]))
+        while (_position < _text.Length && char.IsWhiteSpace(_text[_position]))
         {
-            _at++;
+            _position++;
         }
     }
 }

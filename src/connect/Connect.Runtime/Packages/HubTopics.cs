@@ -14,13 +14,13 @@ internal static class HubTopics
             await StateTopics.CreateAsync(admin, topic, 1, null, configs, cancellation);
         }
 
-        var currentConfigs = await StateTopics.OnceKnownAsync(() => admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation), cancellation);
+        var currentConfigs = await StateTopics.RetryWhileTopicUnknownAsync(() => admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation), cancellation);
         foreach (var (name, value) in configs.Where(config => currentConfigs.GetValueOrDefault(config.Key)?.Value != config.Value))
         {
             await admin.AlterConfigAsync(ConfigResource.Topic(topic), name, value, cancellation);
         }
 
-        var description = await StateTopics.OnceKnownAsync(
+        var description = await StateTopics.RetryWhileTopicUnknownAsync(
             () => admin.DescribeTopicAsync(topic, cancellation: cancellation), cancellation);
         return description.Id;
     }

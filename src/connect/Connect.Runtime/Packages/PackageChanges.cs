@@ -13,12 +13,12 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
     /// <summary>With these limits, a list fits into a record.</summary>
     private const int MaxPackages = 100;
 
-    private const int MaxDescription = 1000;
-    private const int MaxText = 200;
+    private const int MaxDescriptionLength = 1000;
+    private const int MaxTextLength = 200;
 
-    private static readonly TimeSpan MaxDownload = TimeSpan.FromMinutes(30);
-    private static readonly TimeSpan MaxWrite = TimeSpan.FromMinutes(2);
-    private static readonly TimeSpan WaitForNodes = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan DownloadTimeout = TimeSpan.FromMinutes(30);
+    private static readonly TimeSpan WriteTimeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan NodeReportTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>Installs a version beside the others. One that is installed already is uploaded again, which repairs its files.</summary>
@@ -27,10 +27,10 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
     public async Task<SharedPackage> InstallAsync(string id, string? version, Principal user)
     {
         // Wait for the follower first: it empties the scratch folder when it starts.
-        await WithinAsync(MaxWrite, LogAsync);
-        var package = await WithinAsync(MaxDownload, cancellation =>
+        await RunWithTimeoutAsync(WriteTimeout, WaitForLogAsync);
+        var package = await RunWithTimeoutAsync(DownloadTimeout, cancellation =>
             shared.Folder.WithScratchAsync(scratch => CopyFromFeedAsync(id, version, user, scratch, cancellation)));
-        await ChangeAsync(packages => [.. RequireCapacity(packages, package.Id, package.Version), package]);
+        await ChangeListAsync(packages => [.. RequireCapacity(packages, package.Id, package.Version), package]);
         Installed(logger, user, package.Id, package.Version, package.Upload.Sha256);
         return package;
     }
@@ -41,7 +41,7 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
     public async Task<IReadOnlyList<SharedPackage>> RemoveAsync(string id, string? version, Principal user, Action<List<SharedPackage>> check)
     {
         List<SharedPackage> removed = [];
-        await ChangeAsync(packages =>
+        await ChangeListAsync(packages =>
         {
             removed = [.. packages.Where(package => package.Is(id, version))];
             if (removed.Count == 0)
@@ -69,7 +69,7 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
         return others;
     }
 
-    private static string? Cut(string? text, int length) => text?.Length > length ? $"{text[..length]}…" : text;
+    private static string? TruncateText(string? text, int length) => text?.Length > length ? $"{text[..length]}…" : text;
 
     /// <summary>Downloads a package's bundle, checks it by unpacking it, and uploads it to the cluster.</summary>
     private async Task<SharedPackage> CopyFromFeedAsync(
@@ -80,30 +80,30 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
         var package = await shared.Options.Bundles.UnpackAsync(bundle, Path.Combine(scratch, "unpacked"), cancellation);
         RequireCapacity(shared.List.Packages, package.Id, package.Version);
 
-        var projectUrl = package.ProjectUrl is { Length: <= MaxText } ? package.ProjectUrl : null;
+        var projectUrl = package.ProjectUrl is { Length: <= MaxTextLength } ? package.ProjectUrl : null;
         var installedAtMs = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
         var upload = await shared.Files.UploadAsync(bundle, cancellation);
         return new SharedPackage(
             package.Id,
             package.Version,
-            Cut(package.Description, MaxDescription)!,
+            TruncateText(package.Description, MaxDescriptionLength)!,
             package.Kinds,
             package.IsOfMilena,
-            Cut(package.Authors, MaxText),
-            Cut(package.License, MaxText),
+            TruncateText(package.Authors, MaxTextLength),
+            TruncateText(package.License, MaxTextLength),
             projectUrl,
             user.ToString(),
             installedAtMs,
             upload);
     }
 
-    private async Task ChangeAsync(Func<IReadOnlyList<SharedPackage>, IReadOnlyList<SharedPackage>> change)
+    private async Task ChangeListAsync(Func<IReadOnlyList<SharedPackage>, IReadOnlyList<SharedPackage>> change)
     {
-        var (log, before, after) = await WithinAsync(MaxWrite, async cancellation =>
+        var (log, before, after) = await RunWithTimeoutAsync(WriteTimeout, async cancellation =>
         {
             while (true)
             {
-                var log = await LogAsync(cancellation);
+                var log = await WaitForLogAsync(cancellation);
                 var offset = await log.CatchUpAsync(pastOpenTransactions: true, cancellation);
                 var before = shared.ListOf(log);
                 var after = new PackageList(offset, before.Offset, change(before.Packages));
@@ -117,7 +117,7 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
         // Wait for the nodes, so that the user's next request finds the change on any of them. A node that is down
         // never reports, hence the timeout.
         var startedAt = TimeProvider.System.GetTimestamp();
-        while (TimeProvider.System.GetElapsedTime(startedAt) < WaitForNodes
+        while (TimeProvider.System.GetElapsedTime(startedAt) < NodeReportTimeout
             && !shared.Stopping.IsCancellationRequested
             && !HaveNodesApplied(log, before, after))
         {
@@ -148,7 +148,7 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
         return !log.Reports.Values.Any(report => report.List >= before.Offset && report.List < after.Offset);
     }
 
-    private async Task<PackageLog> LogAsync(CancellationToken cancellation)
+    private async Task<PackageLog> WaitForLogAsync(CancellationToken cancellation)
     {
         while (true)
         {
@@ -161,7 +161,7 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
         }
     }
 
-    private async Task<T> WithinAsync<T>(TimeSpan limit, Func<CancellationToken, Task<T>> work)
+    private async Task<T> RunWithTimeoutAsync<T>(TimeSpan limit, Func<CancellationToken, Task<T>> work)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(shared.Stopping);
         timeout.CancelAfter(limit);

@@ -25,17 +25,17 @@ internal sealed class PackageFiles(MilenaClient client)
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         var id = Guid.NewGuid().ToString("N");
         var pieceCount = 0;
-        var startOffset = await EndAsync(consumer, cancellation);
+        var startOffset = await GetEndOffsetAsync(consumer, cancellation);
         while (file.Position < file.Length)
         {
             var piece = new byte[Math.Min(PieceBytes, file.Length - file.Position)];
             await file.ReadExactlyAsync(piece, cancellation);
             hash.AppendData(piece);
-            await SendAsync(producer, $"{id}/{pieceCount}", piece, cancellation);
+            await SendPieceAsync(producer, $"{id}/{pieceCount}", piece, cancellation);
             pieceCount++;
         }
 
-        var endOffset = await EndAsync(consumer, cancellation);
+        var endOffset = await GetEndOffsetAsync(consumer, cancellation);
         return new Upload(id, pieceCount, startOffset, endOffset, Convert.ToHexStringLower(hash.GetHashAndReset()));
     }
 
@@ -90,7 +90,7 @@ internal sealed class PackageFiles(MilenaClient client)
     {
         await HubTopics.PrepareAsync(client.Admin, HubOptions.FilesTopic, Configs, cancellation);
         await using var producer = client.CreateProducer(new ProducerOptions { Linger = TimeSpan.Zero });
-        await Task.WhenAll(Enumerable.Range(0, upload.Pieces).Select(piece => SendAsync(producer, $"{upload.Id}/{piece}", null, cancellation)));
+        await Task.WhenAll(Enumerable.Range(0, upload.Pieces).Select(piece => SendPieceAsync(producer, $"{upload.Id}/{piece}", null, cancellation)));
     }
 
     /// <summary>The part of the upload's offset range that the topic still has; empty if the topic is missing.</summary>
@@ -103,13 +103,13 @@ internal sealed class PackageFiles(MilenaClient client)
         }
 
         var logStartOffset = (await consumer.BeginningOffsetsAsync([Partition], cancellation))[Partition];
-        var endOffset = await EndAsync(consumer, cancellation);
+        var endOffset = await GetEndOffsetAsync(consumer, cancellation);
         return (Math.Max(upload.From, logStartOffset), Math.Min(upload.To, endOffset));
     }
 
-    private static async Task<long> EndAsync(Consumer<string, byte[]> consumer, CancellationToken cancellation) =>
-        (await consumer.OffsetsAsync([Partition], OffsetQuery.End, false, cancellation))[Partition];
+    private static async Task<long> GetEndOffsetAsync(Consumer<string, byte[]> consumer, CancellationToken cancellation) =>
+        (await consumer.QueryOffsetsAsync([Partition], OffsetQuery.End, false, cancellation))[Partition];
 
-    private static async Task SendAsync(Producer producer, string key, byte[]? value, CancellationToken cancellation) =>
+    private static async Task SendPieceAsync(Producer producer, string key, byte[]? value, CancellationToken cancellation) =>
         await producer.SendAsync(HubOptions.FilesTopic, key, value, Serdes.For<string>(), Serdes.For<byte[]>(), null, 0, cancellation: cancellation);
 }

@@ -10,39 +10,39 @@ namespace Milena.Connect.Runtime;
 internal sealed class PackageFolder(HubOptions options, PackageFiles files)
 {
     /// <summary>The catalog skips folders whose names start with a dot.</summary>
-    private readonly string _scratch = Path.Combine(options.Folder, ".scratch");
+    private readonly string _scratchFolder = Path.Combine(options.Folder, ".scratch");
 
-    private readonly string _copy = Path.Combine(options.Folder, "list.json");
+    private readonly string _listFile = Path.Combine(options.Folder, "list.json");
 
     public string PathOf(SharedPackage package) => Path.Combine(options.Folder, FileNames.AvoidDevice(package.FolderName));
 
     /// <summary>Reads the copy of the list, and deletes what a killed node has left unfinished. Call it before all else.</summary>
     public IReadOnlyList<SharedPackage> Open()
     {
-        if (Directory.Exists(_scratch))
+        if (Directory.Exists(_scratchFolder))
         {
-            Directory.Delete(_scratch, recursive: true);
+            Directory.Delete(_scratchFolder, recursive: true);
         }
 
-        if (!File.Exists(_copy))
+        if (!File.Exists(_listFile))
         {
             return [];
         }
 
         try
         {
-            return JsonSerializer.Deserialize<List<SharedPackage>>(File.ReadAllBytes(_copy), JsonSerializerOptions.Web)!;
+            return JsonSerializer.Deserialize<List<SharedPackage>>(File.ReadAllBytes(_listFile), JsonSerializerOptions.Web)!;
         }
         catch (JsonException e)
         {
-            throw new InvalidDataException($"{_copy} is damaged. Delete it: the cluster has the list too.", e);
+            throw new InvalidDataException($"{_listFile} is damaged. Delete it: the cluster has the list too.", e);
         }
     }
 
     /// <summary>Runs work in an empty folder, which is deleted afterwards.</summary>
     public async Task<T> WithScratchAsync<T>(Func<string, Task<T>> work)
     {
-        var folder = Directory.CreateDirectory(Path.Combine(_scratch, Guid.NewGuid().ToString("N")));
+        var folder = Directory.CreateDirectory(Path.Combine(_scratchFolder, Guid.NewGuid().ToString("N")));
         try
         {
             return await work(folder.FullName);
@@ -64,10 +64,10 @@ internal sealed class PackageFolder(HubOptions options, PackageFiles files)
             DiskSync.SyncFile(file);
         }
 
-        File.Move(newListFile, _copy, overwrite: true);
+        File.Move(newListFile, _listFile, overwrite: true);
         DiskSync.SyncFolder(options.Folder);
         var errors = new List<string>();
-        foreach (var folder in Directory.GetDirectories(options.Folder).Except([_scratch, .. packages.Select(PathOf)]))
+        foreach (var folder in Directory.GetDirectories(options.Folder).Except([_scratchFolder, .. packages.Select(PathOf)]))
         {
             try
             {

@@ -42,7 +42,7 @@ internal sealed class PackageLog : IAsyncDisposable
         _producer = client.CreateProducer(new ProducerOptions { Linger = TimeSpan.Zero });
         _topicId = topicId;
         _key = Encoding.UTF8.GetBytes(key);
-        var following = new FollowOptions<string>(HubOptions.ListTopic, Apply) { IsOrdered = true, Moved = _ => moved() };
+        var following = new FollowOptions<string>(HubOptions.ListTopic, ApplyRecord) { IsOrdered = true, Moved = _ => moved() };
         _follower = new TopicFollower<string>(client, following, topicId, 1);
     }
 
@@ -67,13 +67,13 @@ internal sealed class PackageLog : IAsyncDisposable
     }
 
     /// <summary>Completes when all that was written before the call is read.</summary>
-    /// <param name="pastOpenTransactions">As in <see cref="TopicFollower{TKey}.EndsAsync"/>. A writer needs it to know its offset.</param>
+    /// <param name="pastOpenTransactions">As in <see cref="TopicFollower{TKey}.GetEndOffsetsAsync"/>. A writer needs it to know its offset.</param>
     /// <returns>The offset up to which it has read.</returns>
     public async Task<long> CatchUpAsync(bool pastOpenTransactions, CancellationToken cancellation)
     {
         try
         {
-            await _follower.ConfirmAsync(cancellation);
+            await _follower.VerifyTopicIdAsync(cancellation);
         }
         catch (ClientException e) when (e.Code == ErrorCode.UnknownTopicOrPartition)
         {
@@ -82,7 +82,7 @@ internal sealed class PackageLog : IAsyncDisposable
             throw;
         }
 
-        var ends = await _follower.EndsAsync(pastOpenTransactions, cancellation);
+        var ends = await _follower.GetEndOffsetsAsync(pastOpenTransactions, cancellation);
         await _follower.WaitAsync(ends, cancellation);
         return ends.Values.Single();
     }
@@ -91,7 +91,7 @@ internal sealed class PackageLog : IAsyncDisposable
     /// <exception cref="ClientException">It is not known whether the list counts.</exception>
     public async Task<bool> TryWriteAsync(PackageList list, CancellationToken cancellation)
     {
-        var offset = await SendAsync(ListKey, list, cancellation);
+        var offset = await SendSignedAsync(ListKey, list, cancellation);
         await CatchUpAsync(pastOpenTransactions: true, cancellation);
         if (offset < 0)
         {
@@ -101,7 +101,7 @@ internal sealed class PackageLog : IAsyncDisposable
         return offset == list.Offset;
     }
 
-    public Task ReportAsync(NodeReport report, CancellationToken cancellation) => SendAsync(ReportKey, report, cancellation);
+    public Task ReportAsync(NodeReport report, CancellationToken cancellation) => SendSignedAsync(ReportKey, report, cancellation);
 
     public async ValueTask DisposeAsync()
     {
@@ -109,22 +109,22 @@ internal sealed class PackageLog : IAsyncDisposable
         await _producer.DisposeAsync();
     }
 
-    private async Task<long> SendAsync<T>(string key, T content, CancellationToken cancellation)
+    private async Task<long> SendSignedAsync<T>(string key, T content, CancellationToken cancellation)
     {
         var json = JsonSerializer.SerializeToUtf8Bytes(content, Json);
-        byte[] value = [.. Sign(key, json), .. json];
+        byte[] value = [.. ComputeSignature(key, json), .. json];
         var delivery = await _producer.SendAsync(
             HubOptions.ListTopic, key, value, Serdes.For<string>(), Serdes.For<byte[]>(), null, 0, cancellation: cancellation);
         return delivery.Offset;
     }
 
-    private byte[] Sign(string key, ReadOnlySpan<byte> json)
+    private byte[] ComputeSignature(string key, ReadOnlySpan<byte> json)
     {
         byte[] signed = [.. Encoding.ASCII.GetBytes($"{_topicId:N} {key} "), .. json];
         return Encoding.ASCII.GetBytes(Convert.ToHexString(HMACSHA256.HashData(_key, signed)));
     }
 
-    private void Apply(ConsumedRecord<string, byte[]> record)
+    private void ApplyRecord(ConsumedRecord<string, byte[]> record)
     {
         if (record is not { Key: ListKey or ReportKey, Value: { Length: > SignatureLength } value })
         {
@@ -132,7 +132,7 @@ internal sealed class PackageLog : IAsyncDisposable
         }
 
         var json = value.AsSpan(SignatureLength);
-        if (!CryptographicOperations.FixedTimeEquals(Sign(record.Key, json), value.AsSpan(0, SignatureLength)))
+        if (!CryptographicOperations.FixedTimeEquals(ComputeSignature(record.Key, json), value.AsSpan(0, SignatureLength)))
         {
             _hasForeignList |= record.Key == ListKey;
         }

@@ -11,18 +11,18 @@ internal sealed partial class SharedPackages(MilenaClient client, HubOptions opt
 {
     private const int MaxProblemLength = 1000;
 
-    private static readonly TimeSpan FirstRetry = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan MaxRetry = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan MinRetryPause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxRetryPause = TimeSpan.FromMinutes(10);
 
     /// <summary>How soon a deleted topic is noticed at the latest.</summary>
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMinutes(1);
 
     private readonly CancellationTokenSource _stopping = new();
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly Channel<bool> _moved = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+    private readonly Channel<bool> _logAdvanced = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
     private Task _running = Task.CompletedTask;
     private volatile PackageLog? _log;
-    private volatile IReadOnlyList<SharedPackage>? _kept;
+    private volatile IReadOnlyList<SharedPackage>? _localPackages;
     private volatile string? _failure;
 
     /// <summary>Called when this node has got a package that it lacked.</summary>
@@ -65,11 +65,11 @@ internal sealed partial class SharedPackages(MilenaClient client, HubOptions opt
         }
     }
 
-    public PackageList ListOf(PackageLog? log) => log?.List ?? PackageList.None with { Packages = _kept ?? [] };
+    public PackageList ListOf(PackageLog? log) => log?.List ?? PackageList.None with { Packages = _localPackages ?? [] };
 
     public void Start() =>
         _running = SupervisedLoop.Restarts(OnFailure).WithBackoff(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(30))
-            .Start(FollowAsync, Stopping);
+            .Start(FollowListAsync, Stopping);
 
     public async ValueTask DisposeAsync()
     {
@@ -77,17 +77,17 @@ internal sealed partial class SharedPackages(MilenaClient client, HubOptions opt
         await _running;
     }
 
-    private async Task FollowAsync()
+    private async Task FollowListAsync()
     {
-        _kept ??= Folder.Open();
-        await using var log = await PackageLog.OpenAsync(client, options.Key, () => _moved.Writer.TryWrite(true), Stopping);
+        _localPackages ??= Folder.Open();
+        await using var log = await PackageLog.OpenAsync(client, options.Key, () => _logAdvanced.Writer.TryWrite(true), Stopping);
         try
         {
             // Older lists must not be applied: they have packages that were removed since.
             await log.CatchUpAsync(pastOpenTransactions: false, Stopping);
             _log = log;
             PackageList? appliedList = null;
-            var pause = FirstRetry;
+            var pause = MinRetryPause;
             var triedAt = 0L;
             var isInSync = true;
             var hadForeignList = false;
@@ -98,8 +98,8 @@ internal sealed partial class SharedPackages(MilenaClient client, HubOptions opt
                 var isRetryDue = !isInSync && TimeProvider.System.GetElapsedTime(triedAt) >= pause;
                 if (isNew || isRetryDue)
                 {
-                    pause = isNew ? FirstRetry : TimeSpan.FromTicks(Math.Min(2 * pause.Ticks, MaxRetry.Ticks));
-                    isInSync = await ApplyAsync(log, list);
+                    pause = isNew ? MinRetryPause : TimeSpan.FromTicks(Math.Min(2 * pause.Ticks, MaxRetryPause.Ticks));
+                    isInSync = await ApplyListAsync(log, list);
                     appliedList = list;
                     triedAt = TimeProvider.System.GetTimestamp();
                     _failure = null;
@@ -112,7 +112,7 @@ internal sealed partial class SharedPackages(MilenaClient client, HubOptions opt
                 }
 
                 hadForeignList = log.HasForeignList;
-                await WaitForNewsAsync(log, isInSync ? CheckInterval : FirstRetry);
+                await WaitForRecordsAsync(log, isInSync ? CheckInterval : MinRetryPause);
             }
         }
         finally
@@ -121,11 +121,11 @@ internal sealed partial class SharedPackages(MilenaClient client, HubOptions opt
         }
     }
 
-    private async Task WaitForNewsAsync(PackageLog log, TimeSpan timeout)
+    private async Task WaitForRecordsAsync(PackageLog log, TimeSpan timeout)
     {
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(Stopping);
         waiting.CancelAfter(timeout);
-        await Task.WhenAny(_moved.Reader.WaitToReadAsync(waiting.Token).AsTask(), log.Ended);
+        await Task.WhenAny(_logAdvanced.Reader.WaitToReadAsync(waiting.Token).AsTask(), log.Ended);
         await waiting.CancelAsync();
         Stopping.ThrowIfCancellationRequested();
         if (log.Ended.IsCompleted)
@@ -133,16 +133,16 @@ internal sealed partial class SharedPackages(MilenaClient client, HubOptions opt
             throw await log.Ended;
         }
 
-        if (!_moved.Reader.TryRead(out _))
+        if (!_logAdvanced.Reader.TryRead(out _))
         {
             await log.CatchUpAsync(pastOpenTransactions: false, Stopping);
         }
     }
 
     /// <returns>Whether this node has the files of all packages, and of no others.</returns>
-    private async Task<bool> ApplyAsync(PackageLog log, PackageList list)
+    private async Task<bool> ApplyListAsync(PackageLog log, PackageList list)
     {
-        _kept = list.Packages;
+        _localPackages = list.Packages;
         var removalErrors = await Folder.KeepOnlyAsync(list.Packages);
         removalErrors.ForEach(reason => NotRemoved(logger, reason));
         var problems = new Dictionary<string, string?>();

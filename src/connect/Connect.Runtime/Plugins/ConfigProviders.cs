@@ -12,16 +12,16 @@ internal sealed class ConfigProviders
     /// <param name="warn">Receives a sentence about each file that is not in Unicode.</param>
     /// <exception cref="ConfigException">A provider's class is unknown.</exception>
     public ConfigProviders(IReadOnlyDictionary<string, string?> worker, Action<string> warn) =>
-        _providers = Checked(() => new SecretProviders(name => worker.GetValueOrDefault(name), warn) { KeepsBackslashes = true });
+        _providers = TranslateFormatErrors(() => new SecretProviders(name => worker.GetValueOrDefault(name), warn) { KeepsBackslashes = true });
 
     /// <summary>The settings with the secrets that they refer to. References to unknown providers stay as they are.</summary>
     /// <exception cref="ConfigException">A secret is missing, or cannot be read.</exception>
     public IReadOnlyDictionary<string, string?> Resolve(IReadOnlyDictionary<string, string?> settings) =>
-        Checked(() => settings.ToDictionary(setting => setting.Key, setting => ResolveValue(setting.Value)));
+        TranslateFormatErrors(() => settings.ToDictionary(setting => setting.Key, setting => ResolveValue(setting.Value)));
 
     private string? ResolveValue(string? value) => value is null ? null : _providers.Resolve(value);
 
-    private static T Checked<T>(Func<T> work)
+    private static T TranslateFormatErrors<T>(Func<T> work)
     {
         try
         {

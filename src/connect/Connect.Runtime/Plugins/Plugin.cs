@@ -11,7 +11,7 @@ namespace Milena.Connect.Runtime;
 public sealed record Plugin(PluginKind Kind, string ClassName, IReadOnlyList<string> Names, string Version, Type Type)
 {
     /// <summary>A Java class name with one of these suffixes is also found without it.</summary>
-    private static readonly string[] Ends = ["Connector", "Converter"];
+    private static readonly string[] OptionalSuffixes = ["Connector", "Converter"];
 
     /// <inheritdoc cref="Connector.Databases"/>
     internal IEnumerable<DatabaseDialect> Databases { get; init; } = [];
@@ -58,11 +58,11 @@ public sealed record Plugin(PluginKind Kind, string ClassName, IReadOnlyList<str
         }
 
         List<string> names = [.. type.GetCustomAttributes<PluginAttribute>().Select(attribute => attribute.Name), type.FullName!];
-        return new Plugin(kind, names[0], [.. names.SelectMany(WithShortForms).Distinct()], VersionOf(type.Assembly), type);
+        return new Plugin(kind, names[0], [.. names.SelectMany(WithShortForms).Distinct()], GetPackageVersion(type.Assembly), type);
     }
 
     /// <summary>The package version, which may be a prerelease, without the commit suffix.</summary>
-    private static string VersionOf(Assembly assembly) =>
+    private static string GetPackageVersion(Assembly assembly) =>
         assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0]
             ?? assembly.GetName().Version?.ToString(3) ?? "0";
 
@@ -72,7 +72,7 @@ public sealed record Plugin(PluginKind Kind, string ClassName, IReadOnlyList<str
         yield return name;
         var simpleName = name[(name.LastIndexOf('.') + 1)..];
         yield return simpleName;
-        foreach (var suffix in Ends)
+        foreach (var suffix in OptionalSuffixes)
         {
             if (simpleName.EndsWith(suffix, StringComparison.Ordinal) && simpleName.Length > suffix.Length)
             {

@@ -15,15 +15,15 @@ namespace Milena.Connect.Runtime;
 /// </remarks>
 public sealed partial class PluginCatalog
 {
-    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ScanInterval = TimeSpan.FromSeconds(1);
 
     private readonly List<Plugin> _builtIn;
     private readonly IReadOnlyList<string> _paths;
     private readonly ILogger _logger;
-    private readonly Lock _looking = new();
-    private readonly Dictionary<string, (string Fingerprint, PluginFolder Folder)> _loaded = [];
-    private long _lastCheck;
-    private volatile Content _now;
+    private readonly Lock _scanLock = new();
+    private readonly Dictionary<string, (string Fingerprint, PluginFolder Folder)> _loadedFolders = [];
+    private long _lastScanTimestamp;
+    private volatile Content _snapshot;
 
     /// <param name="assemblies">Assemblies with plug-ins, in addition to the built-in ones.</param>
     public PluginCatalog(params IReadOnlyList<Assembly> assemblies)
@@ -39,14 +39,14 @@ public sealed partial class PluginCatalog
         var types = assemblies.Prepend(typeof(PluginCatalog).Assembly).SelectMany(assembly => assembly.GetExportedTypes());
         var plugins = types.Select(Plugin.Of).OfType<Plugin>();
         _builtIn = [.. plugins.Select(plugin => WithDatabases(plugin) with { IsBuiltIn = true })];
-        _now = new Content(_builtIn, []);
-        Check(force: true);
+        _snapshot = new Content(_builtIn, []);
+        ScanFolders(force: true);
     }
 
-    public IReadOnlyList<Plugin> All => Check(force: true).Plugins;
+    public IReadOnlyList<Plugin> All => ScanFolders(force: true).Plugins;
 
     /// <summary>The plug-in folders, including those that cannot be used.</summary>
-    public IReadOnlyList<PluginFolder> Folders => Check(force: true).Folders;
+    public IReadOnlyList<PluginFolder> Folders => ScanFolders(force: true).Folders;
 
     /// <param name="version">As <c>connector.plugin.version</c> has it: a version, a range, or null for the newest.</param>
     /// <returns>The newest version that is allowed; null for none.</returns>
@@ -65,7 +65,7 @@ public sealed partial class PluginCatalog
     {
         if (Find(kind, name, version) is not { } plugin)
         {
-            throw Missing(
+            throw CreateNotFoundError(
                 name, version, [kind], $"No {PluginKinds.NameOf(kind)} named {name} is installed.");
         }
 
@@ -78,7 +78,7 @@ public sealed partial class PluginCatalog
     {
         if (Find(kind, name, version) is not { } plugin)
         {
-            throw new ConfigException(setting, name, Missing(name, version, [kind], $"Class {name} could not be found.").Message);
+            throw new ConfigException(setting, name, CreateNotFoundError(name, version, [kind], $"Class {name} could not be found.").Message);
         }
 
         return plugin.Create<T>();
@@ -86,7 +86,7 @@ public sealed partial class PluginCatalog
 
     /// <summary>Creates the error for a plug-in that was not found: there is no such class, or not in this version.</summary>
     /// <param name="noClass">The start of the message for an unknown class. The nearest and the available names are appended.</param>
-    internal ConfigException Missing(string name, string? version, IReadOnlyList<PluginKind> kinds, string noClass)
+    internal ConfigException CreateNotFoundError(string name, string? version, IReadOnlyList<PluginKind> kinds, string noClass)
     {
         var candidates = All.Where(plugin => kinds.Contains(plugin.Kind)).ToList();
         var otherVersions = candidates
@@ -110,10 +110,10 @@ public sealed partial class PluginCatalog
     private Plugin? Find(PluginKind[] kinds, string name, string? version)
     {
         var versions = PluginVersions.Parse(version);
-        var match = FindIn(Check(force: false));
+        var match = FindIn(ScanFolders(force: false));
         if (match is null && _paths.Count > 0)
         {
-            match = FindIn(Check(force: true));
+            match = FindIn(ScanFolders(force: true));
         }
 
         return match;
@@ -151,27 +151,27 @@ public sealed partial class PluginCatalog
     }
 
     /// <param name="force">False if a scan from the last second is good enough.</param>
-    private Content Check(bool force)
+    private Content ScanFolders(bool force)
     {
-        var canReuseScan = !force && TimeProvider.System.GetElapsedTime(Volatile.Read(ref _lastCheck)) < CheckInterval;
+        var canReuseScan = !force && TimeProvider.System.GetElapsedTime(Volatile.Read(ref _lastScanTimestamp)) < ScanInterval;
         if (_paths.Count == 0 || canReuseScan)
         {
-            return _now;
+            return _snapshot;
         }
 
-        lock (_looking)
+        lock (_scanLock)
         {
-            var fingerprints = FindStates();
+            var fingerprints = ReadFingerprints();
             var isChanged = false;
-            foreach (var removedPath in _loaded.Keys.Where(path => !fingerprints.ContainsKey(path)).ToList())
+            foreach (var removedPath in _loadedFolders.Keys.Where(path => !fingerprints.ContainsKey(path)).ToList())
             {
-                _loaded.Remove(removedPath);
+                _loadedFolders.Remove(removedPath);
                 isChanged = true;
             }
 
             foreach (var (path, fingerprint) in fingerprints)
             {
-                if (_loaded.TryGetValue(path, out var previous) && previous.Fingerprint == fingerprint)
+                if (_loadedFolders.TryGetValue(path, out var previous) && previous.Fingerprint == fingerprint)
                 {
                     continue;
                 }
@@ -179,23 +179,23 @@ public sealed partial class PluginCatalog
                 var folder = PluginFolder.Load(path);
 
                 // The folder must hold the same Plugin instances as All, because callers compare them.
-                _loaded[path] = (fingerprint, folder with { Plugins = [.. folder.Plugins.Select(WithDatabases)] });
+                _loadedFolders[path] = (fingerprint, folder with { Plugins = [.. folder.Plugins.Select(WithDatabases)] });
                 isChanged = true;
-                Tell(folder);
+                LogLoadResult(folder);
             }
 
             if (isChanged)
             {
-                List<PluginFolder> folders = [.. _loaded.OrderBy(pair => pair.Key, StringComparer.Ordinal).Select(pair => pair.Value.Folder)];
-                _now = new Content([.. _builtIn, .. folders.SelectMany(folder => folder.Plugins)], folders);
+                List<PluginFolder> folders = [.. _loadedFolders.OrderBy(pair => pair.Key, StringComparer.Ordinal).Select(pair => pair.Value.Folder)];
+                _snapshot = new Content([.. _builtIn, .. folders.SelectMany(folder => folder.Plugins)], folders);
             }
 
-            Volatile.Write(ref _lastCheck, TimeProvider.System.GetTimestamp());
-            return _now;
+            Volatile.Write(ref _lastScanTimestamp, TimeProvider.System.GetTimestamp());
+            return _snapshot;
         }
     }
 
-    private Dictionary<string, string> FindStates()
+    private Dictionary<string, string> ReadFingerprints()
     {
         var fingerprints = new Dictionary<string, string>();
         foreach (var path in _paths)
@@ -204,7 +204,7 @@ public sealed partial class PluginCatalog
             {
                 foreach (var folder in PluginFolder.Below(path))
                 {
-                    fingerprints[folder] = PluginFolder.StateOf(folder);
+                    fingerprints[folder] = PluginFolder.ComputeFingerprint(folder);
                 }
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -217,7 +217,7 @@ public sealed partial class PluginCatalog
         return fingerprints;
     }
 
-    private void Tell(PluginFolder folder)
+    private void LogLoadResult(PluginFolder folder)
     {
         if (folder.Problem is { } problem)
         {

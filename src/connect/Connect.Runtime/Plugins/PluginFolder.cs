@@ -8,7 +8,7 @@ namespace Milena.Connect.Runtime;
 /// <param name="Problem">Why some or all of it cannot be used; null where nothing is wrong.</param>
 public sealed record PluginFolder(string Path, IReadOnlyList<Plugin> Plugins, string? Problem)
 {
-    private const string Assemblies = "*.dll";
+    private const string AssemblyPattern = "*.dll";
 
     private static readonly string ApiName = typeof(Connector).Assembly.GetName().Name!;
     private static readonly Version HostVersion = typeof(Connector).Assembly.GetName().Version!;
@@ -24,19 +24,19 @@ public sealed record PluginFolder(string Path, IReadOnlyList<Plugin> Plugins, st
             return [];
         }
 
-        if (Holds(path))
+        if (HasAssemblies(path))
         {
             return [path];
         }
 
         return Directory.EnumerateDirectories(path)
-            .Where(folder => !System.IO.Path.GetFileName(folder).StartsWith('.') && Holds(folder))
+            .Where(folder => !System.IO.Path.GetFileName(folder).StartsWith('.') && HasAssemblies(folder))
             .Order(StringComparer.Ordinal);
     }
 
     /// <summary>Inspects a folder without loading anything from it.</summary>
     /// <returns>Why it holds no plug-in that this program can load; null if it holds one.</returns>
-    public static string? FindProblem(string path) => ProblemOf(Read(path));
+    public static string? FindProblem(string path) => FindApiProblem(FindPluginAssemblies(path));
 
     /// <summary>Loads the plug-ins of a folder. Never fails: <see cref="Problem"/> has the cause.</summary>
     public static PluginFolder Load(string path)
@@ -45,8 +45,8 @@ public sealed record PluginFolder(string Path, IReadOnlyList<Plugin> Plugins, st
         var problems = new List<string>();
         try
         {
-            var files = Read(path);
-            if (ProblemOf(files) is { } problem)
+            var files = FindPluginAssemblies(path);
+            if (FindApiProblem(files) is { } problem)
             {
                 problems.Add(problem);
             }
@@ -70,19 +70,19 @@ public sealed record PluginFolder(string Path, IReadOnlyList<Plugin> Plugins, st
     }
 
     /// <summary>A fingerprint that changes whenever the assemblies change.</summary>
-    internal static string StateOf(string path)
+    internal static string ComputeFingerprint(string path)
     {
-        var files = new DirectoryInfo(path).EnumerateFiles(Assemblies).OrderBy(file => file.Name, StringComparer.Ordinal);
+        var files = new DirectoryInfo(path).EnumerateFiles(AssemblyPattern).OrderBy(file => file.Name, StringComparer.Ordinal);
         return string.Join('|', files.Select(file => $"{file.Name}:{file.Length}:{file.LastWriteTimeUtc.Ticks}"));
     }
 
     /// <summary>The assemblies that are written against <c>Milena.Connect.Api</c>, with the version that each needs.</summary>
-    private static List<(string Path, Version ApiVersion)> Read(string path)
+    private static List<(string Path, Version ApiVersion)> FindPluginAssemblies(string path)
     {
         List<(string Path, Version ApiVersion)> assemblies = [];
-        foreach (var file in Directory.EnumerateFiles(path, Assemblies).Order(StringComparer.Ordinal))
+        foreach (var file in Directory.EnumerateFiles(path, AssemblyPattern).Order(StringComparer.Ordinal))
         {
-            if (ApiVersionOf(file) is { } apiVersion)
+            if (ReadApiVersion(file) is { } apiVersion)
             {
                 assemblies.Add((file, apiVersion));
             }
@@ -91,7 +91,7 @@ public sealed record PluginFolder(string Path, IReadOnlyList<Plugin> Plugins, st
         return assemblies;
     }
 
-    private static string? ProblemOf(List<(string Path, Version ApiVersion)> files)
+    private static string? FindApiProblem(List<(string Path, Version ApiVersion)> files)
     {
         if (files.Count == 0)
         {
@@ -112,7 +112,7 @@ public sealed record PluginFolder(string Path, IReadOnlyList<Plugin> Plugins, st
 
     private static bool HasDepsFile(string assembly) => File.Exists(System.IO.Path.ChangeExtension(assembly, ".deps.json"));
 
-    private static bool Holds(string folder) => Directory.EnumerateFiles(folder, Assemblies).Any();
+    private static bool HasAssemblies(string folder) => Directory.EnumerateFiles(folder, AssemblyPattern).Any();
 
     private static void LoadAssembly(PluginLoadContext context, string file, List<Plugin> plugins, List<string> problems)
     {
@@ -129,7 +129,7 @@ public sealed record PluginFolder(string Path, IReadOnlyList<Plugin> Plugins, st
 
     /// <summary>Reads an assembly's references without loading it.</summary>
     /// <returns>The version of <c>Milena.Connect.Api</c> that it was built with; null where it does not use it.</returns>
-    private static Version? ApiVersionOf(string file)
+    private static Version? ReadApiVersion(string file)
     {
         try
         {

@@ -11,16 +11,16 @@ namespace Milena.Connect.Runtime;
 internal sealed class PluginLoadContext(string main) : AssemblyLoadContext(Path.GetFileName(Path.GetDirectoryName(main)))
 {
     /// <summary>Plug-in and worker exchange objects from these assemblies, so both must see the same types.</summary>
-    private static readonly Assembly[] Shared = [typeof(Connector).Assembly, typeof(ILogger).Assembly];
+    private static readonly Assembly[] SharedAssemblies = [typeof(Connector).Assembly, typeof(ILogger).Assembly];
 
     private static readonly string[] FrameworkPrefixes = ["System.", "Microsoft.Win32.", "Microsoft.Extensions.", "Microsoft.AspNetCore."];
-    private static readonly Dictionary<string, string> Framework = FindFramework();
+    private static readonly Dictionary<string, string> FrameworkPaths = FindFrameworkPaths();
 
     private readonly string _folder = Path.GetDirectoryName(main)!;
     private readonly AssemblyDependencyResolver _resolver = new(main);
 
     /// <summary>The worker's assembly that replaces a plug-in's own copy; null if the assembly is not shared.</summary>
-    public static Assembly? FindShared(string? name) => Array.Find(Shared, assembly => assembly.GetName().Name == name);
+    public static Assembly? FindShared(string? name) => Array.Find(SharedAssemblies, assembly => assembly.GetName().Name == name);
 
     protected override Assembly? Load(AssemblyName assemblyName)
     {
@@ -29,7 +29,7 @@ internal sealed class PluginLoadContext(string main) : AssemblyLoadContext(Path.
             return shared;
         }
 
-        var pluginCopy = _resolver.ResolveAssemblyToPath(assemblyName) ?? InFolder($"{assemblyName.Name}.dll");
+        var pluginCopy = _resolver.ResolveAssemblyToPath(assemblyName) ?? FindInFolder($"{assemblyName.Name}.dll");
         if (pluginCopy is null || IsInFramework(assemblyName.Name!, pluginCopy))
         {
             // Null falls back to the worker's load context, which knows the framework.
@@ -43,9 +43,9 @@ internal sealed class PluginLoadContext(string main) : AssemblyLoadContext(Path.
     {
         var extension = GetNativeExtension();
         var path = _resolver.ResolveUnmanagedDllToPath(unmanagedDllName)
-            ?? InFolder(unmanagedDllName)
-            ?? InFolder(unmanagedDllName + extension)
-            ?? InFolder($"lib{unmanagedDllName}{extension}");
+            ?? FindInFolder(unmanagedDllName)
+            ?? FindInFolder(unmanagedDllName + extension)
+            ?? FindInFolder($"lib{unmanagedDllName}{extension}");
         return path is null ? 0 : LoadUnmanagedDllFromPath(path);
     }
 
@@ -66,14 +66,14 @@ internal sealed class PluginLoadContext(string main) : AssemblyLoadContext(Path.
         FindFrameworkVersion(name) is { } version && version >= AssemblyName.GetAssemblyName(pluginCopy).Version;
 
     private static Version? FindFrameworkVersion(string name) =>
-        Framework.TryGetValue(name, out var path) ? AssemblyName.GetAssemblyName(path).Version : FindBundled(name);
+        FrameworkPaths.TryGetValue(name, out var path) ? AssemblyName.GetAssemblyName(path).Version : FindBundledVersion(name);
 
     /// <summary>
     /// A single-file program has no framework folder, so framework assemblies are recognized by their names.
     /// </summary>
-    private static Version? FindBundled(string name)
+    private static Version? FindBundledVersion(string name)
     {
-        if (Framework.Count > 0 || !Array.Exists(FrameworkPrefixes, prefix => name.StartsWith(prefix, StringComparison.Ordinal)))
+        if (FrameworkPaths.Count > 0 || !Array.Exists(FrameworkPrefixes, prefix => name.StartsWith(prefix, StringComparison.Ordinal)))
         {
             return null;
         }
@@ -88,7 +88,7 @@ internal sealed class PluginLoadContext(string main) : AssemblyLoadContext(Path.
         }
     }
 
-    private static Dictionary<string, string> FindFramework()
+    private static Dictionary<string, string> FindFrameworkPaths()
     {
         var runtime = Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(RuntimeEnvironment.GetRuntimeDirectory()))!;
         // The frameworks lie side by side: shared/Microsoft.NETCore.App/10.0.0, shared/Microsoft.AspNetCore.App/10.0.0.
@@ -101,7 +101,7 @@ internal sealed class PluginLoadContext(string main) : AssemblyLoadContext(Path.
             .ToDictionary(group => group.Key, group => group.First(), StringComparer.OrdinalIgnoreCase);
     }
 
-    private string? InFolder(string file)
+    private string? FindInFolder(string file)
     {
         var path = Path.Combine(_folder, file);
         return File.Exists(path) ? path : null;

@@ -41,7 +41,7 @@ internal sealed partial class PluginVersions
         {
             if (!VersionRange.TryParse(rangeText, allowFloating: false, out var range))
             {
-                throw Wrong(trimmed);
+                throw CreateSyntaxError(trimmed);
             }
 
             versions._ranges.Add(range);
@@ -49,7 +49,7 @@ internal sealed partial class PluginVersions
 
         if (versions._ranges.Count == 0)
         {
-            throw Wrong(trimmed);
+            throw CreateSyntaxError(trimmed);
         }
 
         return versions;
@@ -76,7 +76,7 @@ internal sealed partial class PluginVersions
         return [$"[{text}]"];
     }
 
-    private static ConfigException Wrong(string text) =>
+    private static ConfigException CreateSyntaxError(string text) =>
         new($"'{text}' is no version of a plug-in, such as 1.2.0, and no range of them, such as [1.2,2.0).");
 
     [GeneratedRegex(@"^(?<range>[\[(][^\[\]()]*[\])])(?:\s*,\s*(?<range>[\[(][^\[\]()]*[\])]))*$")]

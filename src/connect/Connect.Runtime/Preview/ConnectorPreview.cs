@@ -13,15 +13,15 @@ namespace Milena.Connect.Runtime;
 /// <summary>Tries a connector's configuration without a cluster. Nothing is stored, and no records are acknowledged to the source.</summary>
 public sealed class ConnectorPreview : IAsyncDisposable
 {
-    private const string Unnamed = "preview";
+    private const string DefaultName = "preview";
 
     /// <summary>Registry settings that a preview ignores. It keeps schemas in memory, whatever registry the configuration names.</summary>
-    private static readonly string[] RegistryOnly = ["schema.registry.url", "auto.register.schemas", "use.latest.version"];
+    private static readonly string[] IgnoredRegistrySettings = ["schema.registry.url", "auto.register.schemas", "use.latest.version"];
 
-    private readonly WorkerDependencies _parts;
+    private readonly WorkerDependencies _dependencies;
     private readonly Action<string> _report;
     private readonly string _name;
-    private readonly IReadOnlyDictionary<string, string?> _given;
+    private readonly IReadOnlyDictionary<string, string?> _unresolvedSettings;
     private readonly IReadOnlyDictionary<string, string?> _settings;
     private readonly Plugin _plugin;
     private readonly DropCounter _dropped = new(TimeProvider.System);
@@ -30,7 +30,7 @@ public sealed class ConnectorPreview : IAsyncDisposable
     /// <param name="tell">Receives notes about what the connector does, such as defaults that it has chosen.</param>
     /// <exception cref="ConfigException">The JSON cannot be read, or names an unknown connector.</exception>
     public ConnectorPreview(string json, PluginCatalog plugins, Action<string> tell, ILoggerFactory logs)
-        : this(json, plugins, OfUser, new ConfigProviders(OfUser, tell).Resolve, tell, logs)
+        : this(json, plugins, LocalWorkerSettings, new ConfigProviders(LocalWorkerSettings, tell).Resolve, tell, logs)
     {
     }
 
@@ -41,7 +41,7 @@ public sealed class ConnectorPreview : IAsyncDisposable
     internal ConnectorPreview(string json, WorkerDependencies worker, Action<string> tell)
         : this(json, worker.Plugins, worker.WorkerSettings, worker.Resolve, tell, worker.Logs)
     {
-        _parts = _parts with { Folders = worker.Folders, FindStored = worker.FindStored };
+        _dependencies = _dependencies with { Folders = worker.Folders, FindStored = worker.FindStored };
     }
 
     private ConnectorPreview(
@@ -53,27 +53,27 @@ public sealed class ConnectorPreview : IAsyncDisposable
         ILoggerFactory logs)
     {
         _report = note => tell(Hide(note));
-        _parts = new WorkerDependencies(
+        _dependencies = new WorkerDependencies(
             MilenaClient.Connect(new NoCluster(), "preview:9092"),
             new PreviewSchemas(),
             plugins,
             new NoOffsets(),
             worker,
             resolve,
-            (_, _, subject, sentence) => Tell(subject, sentence),
+            (_, _, subject, sentence) => ReportNote(subject, sentence),
             (_, _) => { },
             logs,
             TimeProvider.System);
-        (_name, _given) = Read(json);
-        _settings = _parts.Resolve(_given);
-        _parts.Secrets.Set(new JobId(_name, null), new ConnectorSecrets(_given, _parts).CreateRedactor());
-        _plugin = ConnectorSettings.PluginOf(_name, _settings, plugins);
+        (_name, _unresolvedSettings) = ParseConfiguration(json);
+        _settings = _dependencies.Resolve(_unresolvedSettings);
+        _dependencies.Secrets.Set(new JobId(_name, null), new ConnectorSecrets(_unresolvedSettings, _dependencies).CreateRedactor());
+        _plugin = ConnectorSettings.GetConnectorPlugin(_name, _settings, plugins);
     }
 
     /// <summary>
     /// Worker settings with all config providers enabled: the configuration, files and variables all belong to the user who runs the preview.
     /// </summary>
-    private static Dictionary<string, string?> OfUser { get; } = new(new ConnectOptions().Settings)
+    private static Dictionary<string, string?> LocalWorkerSettings { get; } = new(new ConnectOptions().Settings)
     {
         ["config.providers"] = "file,directory,env",
         ["config.providers.file.class"] = "FileConfigProvider",
@@ -87,7 +87,7 @@ public sealed class ConnectorPreview : IAsyncDisposable
     public long DroppedRecords => _dropped.Total;
 
     /// <summary>A text, such as the message of the connector's error, without the connector's secrets.</summary>
-    public string Hide(string text) => _parts.Secrets.Of(new JobId(_name, null)).Hide(text);
+    public string Hide(string text) => _dependencies.Secrets.Of(new JobId(_name, null)).Hide(text);
 
     /// <summary>Checks all settings as a worker does. Warnings become notes.</summary>
     /// <returns>What is wrong; empty where nothing is.</returns>
@@ -95,7 +95,7 @@ public sealed class ConnectorPreview : IAsyncDisposable
     {
         try
         {
-            var (results, warnings) = await Validation.CheckAsync(_parts, _given, cancellation);
+            var (results, warnings) = await Validation.CheckAsync(_dependencies, _unresolvedSettings, cancellation);
             foreach (var warning in warnings)
             {
                 _report(warning.Message);
@@ -114,7 +114,7 @@ public sealed class ConnectorPreview : IAsyncDisposable
     {
         var (names, pattern) = RunnerSettings.ReadTopics(_settings);
         var maxTasks = ConnectorSettings.Common.Parse(_settings).GetInt(ConnectorSettings.MaxTasks);
-        using var converters = new RecordConverters(_parts.Plugins, _parts.Schemas, _settings, _parts.WorkerSettings);
+        using var converters = new RecordConverters(_dependencies.Plugins, _dependencies.Schemas, _settings, _dependencies.WorkerSettings);
         var topics = string.Join(", ", names);
         if (pattern is not null)
         {
@@ -140,7 +140,7 @@ public sealed class ConnectorPreview : IAsyncDisposable
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         // A task continues only when its record was taken, so that the source is not read further than it is shown.
         var records = Channel.CreateBounded<PreviewRecord>(1);
-        var running = ServiceThreads.Run(() => RunAsync(records.Writer, ending.Token), CancellationToken.None);
+        var running = ServiceThreads.Run(() => RunConnectorAsync(records.Writer, ending.Token), CancellationToken.None);
         try
         {
             for (var returnedCount = 0; returnedCount < count; returnedCount++)
@@ -178,9 +178,9 @@ public sealed class ConnectorPreview : IAsyncDisposable
         }
     }
 
-    public ValueTask DisposeAsync() => _parts.Client.DisposeAsync();
+    public ValueTask DisposeAsync() => _dependencies.Client.DisposeAsync();
 
-    private static (string Name, IReadOnlyDictionary<string, string?> Settings) Read(string json)
+    private static (string Name, IReadOnlyDictionary<string, string?> Settings) ParseConfiguration(string json)
     {
         try
         {
@@ -188,16 +188,16 @@ public sealed class ConnectorPreview : IAsyncDisposable
                 json, new JsonDocumentOptions { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip });
             var root = document.RootElement;
             var hasConfig = root.ValueKind == JsonValueKind.Object && root.TryGetProperty("config", out _);
-            var settings = ConnectRequests.SettingsOf(hasConfig ? root.GetProperty("config") : root);
+            var settings = ConnectRequests.ReadSettings(hasConfig ? root.GetProperty("config") : root);
             var name = settings.GetValueOrDefault(ConnectorSettings.Name);
             if (name is null && hasConfig && root.TryGetProperty("name", out var nameJson))
             {
                 name = nameJson.ToString();
             }
 
-            name ??= Unnamed;
+            name ??= DefaultName;
             settings[ConnectorSettings.Name] = name;
-            foreach (var setting in RegistryOnly)
+            foreach (var setting in IgnoredRegistrySettings)
             {
                 settings.Remove($"{ConnectorSettings.KeyConverter}.{setting}");
                 settings.Remove($"{ConnectorSettings.ValueConverter}.{setting}");
@@ -211,12 +211,12 @@ public sealed class ConnectorPreview : IAsyncDisposable
         }
     }
 
-    private async Task RunAsync(ChannelWriter<PreviewRecord> records, CancellationToken cancellation)
+    private async Task RunConnectorAsync(ChannelWriter<PreviewRecord> records, CancellationToken cancellation)
     {
         try
         {
             await using var connector = _plugin.Create<SourceConnector>();
-            using var context = new PreviewContext(_name, _parts, _dropped);
+            using var context = new PreviewContext(_name, _dependencies, _dropped);
             await connector.StartAsync(context, connector.Config.Parse(_settings), cancellation);
             var maxTasks = ConnectorSettings.Common.Parse(_settings).GetInt(ConnectorSettings.MaxTasks);
             var taskSettings = await connector.DivideAsync(maxTasks, cancellation);
@@ -236,7 +236,7 @@ public sealed class ConnectorPreview : IAsyncDisposable
             await firstEnded;
 
             Task StartTask(IReadOnlyDictionary<string, string?> settings) => ServiceThreads.Run(
-                () => new PreviewTask(_plugin, _settings, settings, context, _parts).RunAsync(records, stopTasks.Token),
+                () => new PreviewTask(_plugin, _settings, settings, context, _dependencies).RunAsync(records, stopTasks.Token),
                 CancellationToken.None);
         }
         catch (Exception e)
@@ -245,7 +245,7 @@ public sealed class ConnectorPreview : IAsyncDisposable
         }
     }
 
-    private void Tell(string subject, string? sentence)
+    private void ReportNote(string subject, string? sentence)
     {
         if (sentence is not null)
         {

@@ -15,7 +15,7 @@ internal sealed class PreviewContext(string name, WorkerDependencies parts, Drop
 
     public bool IsPreview => true;
 
-    public ILogger Logger { get; } = parts.Secrets.Guard(new JobId(name, null), parts.Logs.CreateLogger($"Milena.Connect.{name}"));
+    public ILogger Logger { get; } = parts.Secrets.CreateRedactingLogger(new JobId(name, null), parts.Logs.CreateLogger($"Milena.Connect.{name}"));
 
     /// <summary>Faults when the connector reports a failure; never completes otherwise.</summary>
     public Task Failed => _failed.Task;

@@ -8,25 +8,25 @@ namespace Milena.Connect.Runtime;
 /// <summary>A record as it would be written to its topic. Binary data is shown as a consumer with the same converter would read it.</summary>
 public sealed record PreviewRecord(string Topic, string? Key, string? Value, IReadOnlyList<KeyValuePair<string, string?>> Headers)
 {
-    private static readonly UTF8Encoding Strict = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
-    private static readonly JsonWriterOptions Writing = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    private static readonly JsonWriterOptions WriterOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>One line of JSON. Keys and values that are JSON themselves are embedded unquoted.</summary>
     public override string ToString()
     {
         using var line = new MemoryStream();
-        using (var json = new Utf8JsonWriter(line, Writing))
+        using (var json = new Utf8JsonWriter(line, WriterOptions))
         {
             json.WriteStartObject();
             json.WriteString("topic", Topic);
-            Write(json, "key", Key);
-            Write(json, "value", Value);
+            WriteJsonOrString(json, "key", Key);
+            WriteJsonOrString(json, "value", Value);
             if (Headers.Count > 0)
             {
                 json.WriteStartObject("headers");
                 foreach (var (name, value) in Headers)
                 {
-                    Write(json, name, value);
+                    WriteJsonOrString(json, name, value);
                 }
 
                 json.WriteEndObject();
@@ -46,10 +46,10 @@ public sealed record PreviewRecord(string Topic, string? Key, string? Value, IRe
         var headers = record.Headers.Select(header => KeyValuePair.Create(header.Name, converters.Header.Write(record.Topic, header))).ToList();
         place.Set(ErrorStage.KeyConverter, converters.KeyClass);
         var key = await converters.Key.WriteAsync(record.Topic, headers, new SchemaAndValue(record.KeySchema, record.Key), cancellation);
-        var keyText = await TextOfAsync(converters.Key, record.Topic, headers, key, cancellation);
+        var keyText = await FormatPayloadAsync(converters.Key, record.Topic, headers, key, cancellation);
         place.Set(ErrorStage.ValueConverter, converters.ValueClass);
         var value = await converters.Value.WriteAsync(record.Topic, headers, new SchemaAndValue(record.ValueSchema, record.Value), cancellation);
-        var valueText = await TextOfAsync(converters.Value, record.Topic, headers, value, cancellation);
+        var valueText = await FormatPayloadAsync(converters.Value, record.Topic, headers, value, cancellation);
         var headerTexts = headers.Select(header => KeyValuePair.Create(header.Key, FormatHeaderValue(header.Value)));
         return new PreviewRecord(record.Topic, keyText, valueText, [.. headerTexts]);
     }
@@ -61,10 +61,10 @@ public sealed record PreviewRecord(string Topic, string? Key, string? Value, IRe
             return null;
         }
 
-        return TextOf(bytes) ?? Convert.ToBase64String(bytes);
+        return DecodePrintable(bytes) ?? Convert.ToBase64String(bytes);
     }
 
-    private static async Task<string?> TextOfAsync(
+    private static async Task<string?> FormatPayloadAsync(
         Converter converter, string topic, List<KeyValuePair<string, byte[]?>> headers, byte[]? bytes, CancellationToken cancellation)
     {
         if (bytes is null)
@@ -72,7 +72,7 @@ public sealed record PreviewRecord(string Topic, string? Key, string? Value, IRe
             return null;
         }
 
-        if (TextOf(bytes) is { } text)
+        if (DecodePrintable(bytes) is { } text)
         {
             return text;
         }
@@ -81,15 +81,15 @@ public sealed record PreviewRecord(string Topic, string? Key, string? Value, IRe
         json.Start(json.Config.Parse(new Dictionary<string, string?> { ["schemas.enable"] = "false", ["decimal.format"] = "NUMERIC" }), isKey: false);
         var value = await converter.ReadAsync(topic, headers, bytes, cancellation);
         var jsonBytes = await json.WriteAsync(topic, [], value, cancellation);
-        return jsonBytes is null ? null : Strict.GetString(jsonBytes);
+        return jsonBytes is null ? null : StrictUtf8.GetString(jsonBytes);
     }
 
     /// <summary>Null if the bytes are not printable UTF-8.</summary>
-    private static string? TextOf(byte[] bytes)
+    private static string? DecodePrintable(byte[] bytes)
     {
         try
         {
-            var text = Strict.GetString(bytes);
+            var text = StrictUtf8.GetString(bytes);
             var isPrintable = text.All(letter => !char.IsControl(letter) || letter is '\t' or '\r' or '\n');
             return isPrintable ? text : null;
         }
@@ -99,7 +99,7 @@ public sealed record PreviewRecord(string Topic, string? Key, string? Value, IRe
         }
     }
 
-    private static void Write(Utf8JsonWriter json, string name, string? text)
+    private static void WriteJsonOrString(Utf8JsonWriter json, string name, string? text)
     {
         json.WritePropertyName(name);
         if (text is null)

@@ -7,16 +7,16 @@ internal sealed class PreviewSchemas : ISchemaRegistry
 {
     private const int NotFound = 40403;
 
-    private readonly Lock _changing = new();
-    private readonly List<RegisteredSchema> _all = [];
+    private readonly Lock _lock = new();
+    private readonly List<RegisteredSchema> _schemas = [];
 
     public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) =>
-        Find(schema => schema.Id == id);
+        GetLatestMatch(schema => schema.Id == id);
 
-    public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) => Find(schema => schema.Guid == guid);
+    public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) => GetLatestMatch(schema => schema.Guid == guid);
 
     public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
-        Find(schema => schema.Subject == subject && (version is null || schema.Version == version));
+        GetLatestMatch(schema => schema.Subject == subject && (version is null || schema.Version == version));
 
     public ValueTask<RegisteredSchema> FindAsync(
         string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
@@ -26,25 +26,25 @@ internal sealed class PreviewSchemas : ISchemaRegistry
         string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
     {
         var parsed = ParsedSchema.Parse(schema.Format, schema.Text);
-        lock (_changing)
+        lock (_lock)
         {
-            var versions = _all.FindAll(candidate => candidate.Subject == subject);
+            var versions = _schemas.FindAll(candidate => candidate.Subject == subject);
             var registered = versions.Find(version => version.Schema.CanonicalText == parsed.CanonicalText);
             if (registered is null)
             {
-                registered = new RegisteredSchema(_all.Count + 1, Guid.NewGuid(), subject, versions.Count + 1, parsed);
-                _all.Add(registered);
+                registered = new RegisteredSchema(_schemas.Count + 1, Guid.NewGuid(), subject, versions.Count + 1, parsed);
+                _schemas.Add(registered);
             }
 
             return new ValueTask<RegisteredSchema>(registered);
         }
     }
 
-    private ValueTask<RegisteredSchema> Find(Predicate<RegisteredSchema> isMatch)
+    private ValueTask<RegisteredSchema> GetLatestMatch(Predicate<RegisteredSchema> isMatch)
     {
-        lock (_changing)
+        lock (_lock)
         {
-            if (_all.FindLast(isMatch) is { } schema)
+            if (_schemas.FindLast(isMatch) is { } schema)
             {
                 return ValueTask.FromResult(schema);
             }

@@ -27,7 +27,7 @@ internal sealed class PreviewTask(
         await task.StartAsync(context, source.Config.Parse(_settings), ending);
         while (true)
         {
-            var batch = await PollAsync(task, ending);
+            var batch = await PollWithRetryAsync(task, ending);
             foreach (var record in batch.Where(record => !record.IsOffsetAlone))
             {
                 var processing = new ProcessingContext();
@@ -50,7 +50,7 @@ internal sealed class PreviewTask(
                     }
 
                     context.Tell("passed over", failure);
-                    context.ReportDropped(SourceMap.TextOf(record.SourceOffset), $"{processing.Stage}: {e.Message}");
+                    context.ReportDropped(SourceMap.ToCanonicalText(record.SourceOffset), $"{processing.Stage}: {e.Message}");
                     continue;
                 }
 
@@ -59,7 +59,7 @@ internal sealed class PreviewTask(
         }
     }
 
-    private async Task<IReadOnlyList<SourceRecord>> PollAsync(SourceTask task, CancellationToken ending)
+    private async Task<IReadOnlyList<SourceRecord>> PollWithRetryAsync(SourceTask task, CancellationToken ending)
     {
         while (true)
         {

@@ -12,10 +12,10 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
     private static readonly TimeSpan UnconfirmedTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>The worker, after it has read all changes that other workers made before this request.</summary>
-    public Task<Worker> WorkerAsync(HttpContext context) =>
+    public Task<Worker> GetWorkerAsync(HttpContext context) =>
         CatchUpAsync(AllowsStaleState(context.Request), context.RequestAborted);
 
-    /// <inheritdoc cref="WorkerAsync(HttpContext)"/>
+    /// <inheritdoc cref="GetWorkerAsync(HttpContext)"/>
     public Task<Worker> WorkerAsync(CancellationToken cancellation) => CatchUpAsync(mayBeStale: false, cancellation);
 
     /// <summary>True for reads of connectors and plug-ins, except for offsets, which mirrors copy.</summary>
@@ -62,9 +62,9 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
 
     /// <param name="unknown">Creates the message that Kafka's worker gives on this path for an unknown connector.</param>
     /// <exception cref="RejectedException">There is no connector of the path's name.</exception>
-    public async Task<(Worker Worker, ConnectorConfig Connector)> ConnectorAsync(HttpContext context, Func<string, string>? unknown = null)
+    public async Task<(Worker Worker, ConnectorConfig Connector)> GetConnectorAsync(HttpContext context, Func<string, string>? unknown = null)
     {
-        var openWorker = await WorkerAsync(context);
+        var openWorker = await GetWorkerAsync(context);
         var name = context.PathValue("connector")!;
         if (openWorker.Store.Connectors.GetValueOrDefault(name) is { } connector)
         {
@@ -100,7 +100,7 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
 
     /// <summary>The body as JSON.</summary>
     /// <exception cref="RejectedException">The body is not a JSON object.</exception>
-    public static async Task<JsonElement> BodyAsync(HttpContext context)
+    public static async Task<JsonElement> ReadBodyAsync(HttpContext context)
     {
         try
         {
@@ -120,7 +120,7 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
 
     /// <summary>Reads settings as strings. Numbers and booleans may be written without quotes.</summary>
     /// <exception cref="RejectedException">A setting is an object or a list.</exception>
-    public static Dictionary<string, string?> SettingsOf(JsonElement json)
+    public static Dictionary<string, string?> ReadSettings(JsonElement json)
     {
         if (json.ValueKind != JsonValueKind.Object)
         {
@@ -143,7 +143,7 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
         _ => throw BadRequest($"The setting '{setting.Name}' must be a text, a number or a boolean. Lists are texts with commas in between."),
     };
 
-    public static bool Flag(HttpContext context, string name, bool otherwise = false)
+    public static bool ReadQueryFlag(HttpContext context, string name, bool otherwise = false)
     {
         if (!context.Request.Query.TryGetValue(name, out var values))
         {
@@ -186,7 +186,7 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
     }
 
     /// <summary>The connector's type, source or sink; <c>unknown</c> if this worker does not have its class.</summary>
-    public static string TypeOf(Worker worker, IReadOnlyDictionary<string, string?> settings)
+    public static string GetConnectorType(Worker worker, IReadOnlyDictionary<string, string?> settings)
     {
         var className = settings.GetValueOrDefault(ConnectorSettings.Class);
         if (className is null || worker.Plugins.FindConnector(className) is not { } plugin)

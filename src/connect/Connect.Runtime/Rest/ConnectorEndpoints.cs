@@ -12,11 +12,11 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
     /// <summary>The Kafka release whose REST interface is implemented. Tools check this version.</summary>
     private const string KafkaVersion = "4.3.0";
 
-    private readonly SemaphoreSlim _changing = new(1);
+    private readonly SemaphoreSlim _writeLock = new(1);
 
     public async Task ShowWorkerAsync(HttpContext context)
     {
-        var worker = await requests.WorkerAsync(context);
+        var worker = await requests.GetWorkerAsync(context);
         var cluster = await worker.Parts.Client.Admin.DescribeClusterAsync(cancellation: context.RequestAborted);
         await ConnectRequests.RespondAsync(context, json =>
         {
@@ -30,7 +30,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
 
     public async Task ShowHealthAsync(HttpContext context)
     {
-        await requests.WorkerAsync(context);
+        await requests.GetWorkerAsync(context);
         await ConnectRequests.RespondAsync(context, json =>
         {
             json.WriteStartObject();
@@ -42,7 +42,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
 
     public async Task ListAsync(HttpContext context)
     {
-        var worker = await requests.WorkerAsync(context);
+        var worker = await requests.GetWorkerAsync(context);
         var expanded = context.Request.Query["expand"];
         var redactedSettings = new RedactedSettings(context, worker);
         await ConnectRequests.RespondAsync(context, json =>
@@ -72,7 +72,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
                 if (expanded.Contains("status"))
                 {
                     json.WritePropertyName("status");
-                    StateEndpoints.Write(json, worker, connector, withRates: StateEndpoints.WantsRates(context));
+                    StateEndpoints.WriteConnectorStatus(json, worker, connector, withRates: StateEndpoints.WantsRates(context));
                 }
 
                 json.WriteEndObject();
@@ -84,9 +84,9 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
 
     public async Task CreateAsync(HttpContext context)
     {
-        var body = await ConnectRequests.BodyAsync(context);
+        var body = await ConnectRequests.ReadBodyAsync(context);
         var stored = await CreateAsync(body, context.RequestAborted);
-        await RespondAsync(context, stored);
+        await RespondWithConnectorAsync(context, stored);
     }
 
     /// <param name="body">As that of <c>POST /connectors</c>.</param>
@@ -98,7 +98,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
             throw ConnectRequests.BadRequest("The request has no 'config'.");
         }
 
-        var settings = ConnectRequests.SettingsOf(config);
+        var settings = ConnectRequests.ReadSettings(config);
         var name = settings.GetValueOrDefault(ConnectorSettings.Name);
         if (body.TryGetProperty("name", out var nameJson))
         {
@@ -107,34 +107,34 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
 
         name = name?.Trim() ?? "";
         var state = ReadInitialState(body);
-        var stored = await StoreAsync(name, _ => settings, state, mayExist: false, cancellation);
+        var stored = await ValidateAndStoreAsync(name, _ => settings, state, mayExist: false, cancellation);
         return stored with { Warnings = [.. ConnectorKeys.CheckRequest(body), .. stored.Warnings] };
     }
 
     public async Task GetAsync(HttpContext context)
     {
-        var (worker, connector) = await requests.ConnectorAsync(context);
+        var (worker, connector) = await requests.GetConnectorAsync(context);
         await ConnectRequests.RespondAsync(context, json => WriteInfo(json, worker, connector, new RedactedSettings(context, worker)));
     }
 
     public async Task GetConfigAsync(HttpContext context)
     {
-        var (worker, connector) = await requests.ConnectorAsync(context);
+        var (worker, connector) = await requests.GetConnectorAsync(context);
         await ConnectRequests.RespondAsync(
             context, json => ConnectRequests.WriteSettings(json, new RedactedSettings(context, worker).Of(connector.Settings)));
     }
 
     public async Task PutConfigAsync(HttpContext context)
     {
-        var settings = ConnectRequests.SettingsOf(await ConnectRequests.BodyAsync(context));
-        await PutAsync(context, _ => settings);
+        var settings = ConnectRequests.ReadSettings(await ConnectRequests.ReadBodyAsync(context));
+        await CreateOrUpdateAsync(context, _ => settings);
     }
 
     /// <summary>Changes some settings; null removes a setting.</summary>
     public async Task PatchConfigAsync(HttpContext context)
     {
-        var changes = ConnectRequests.SettingsOf(await ConnectRequests.BodyAsync(context));
-        await PutAsync(context, old =>
+        var changes = ConnectRequests.ReadSettings(await ConnectRequests.ReadBodyAsync(context));
+        await CreateOrUpdateAsync(context, old =>
         {
             var merged = old?.Settings.ToDictionary() ?? throw ConnectRequests.NotFound(context.PathValue("connector")!);
             foreach (var (name, value) in changes)
@@ -155,7 +155,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
 
     public async Task ListTasksAsync(HttpContext context)
     {
-        var (worker, connector) = await requests.ConnectorAsync(context);
+        var (worker, connector) = await requests.GetConnectorAsync(context);
         var redactedSettings = new RedactedSettings(context, worker);
         await ConnectRequests.RespondAsync(context, json =>
         {
@@ -164,9 +164,9 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
             {
                 json.WriteStartObject();
                 json.WritePropertyName("id");
-                WriteTask(json, connector.Name, index);
+                WriteTaskId(json, connector.Name, index);
                 json.WritePropertyName("config");
-                ConnectRequests.WriteSettings(json, redactedSettings.Of(connector.Settings, TaskSettingsOf(worker, connector, index)));
+                ConnectRequests.WriteSettings(json, redactedSettings.Of(connector.Settings, BuildTaskSettings(worker, connector, index)));
                 json.WriteEndObject();
             }
 
@@ -177,9 +177,9 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
     /// <summary>Deletes a connector but keeps its offsets: a new connector with the same name continues from them.</summary>
     public async Task DeleteAsync(HttpContext context)
     {
-        var (worker, connector) = await requests.ConnectorAsync(context);
+        var (worker, connector) = await requests.GetConnectorAsync(context);
         await worker.Store.WriteConfigsAsync(
-            [ConfigReplay.Connector(connector.Name, null), ConfigReplay.Target(connector.Name, null)], context.RequestAborted);
+            [ConfigReplay.CreateConnectorRecord(connector.Name, null), ConfigReplay.CreateTargetRecord(connector.Name, null)], context.RequestAborted);
         await StateEndpoints.ForgetTopicsAsync(worker, connector.Name, context.RequestAborted);
         await ConnectRequests.RespondAsync(context, StatusCodes.Status204NoContent);
     }
@@ -201,7 +201,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
     }
 
     /// <summary>A task's settings with those that Kafka's worker adds. They are not stored, because tasks here do not need them.</summary>
-    private static Dictionary<string, string?> TaskSettingsOf(Worker worker, ConnectorConfig connector, int index)
+    private static Dictionary<string, string?> BuildTaskSettings(Worker worker, ConnectorConfig connector, int index)
     {
         var settings = connector.Tasks[index].ToDictionary();
         if (connector.Settings.GetValueOrDefault(ConnectorSettings.Class) is { } name && worker.Plugins.FindConnector(name) is { } plugin)
@@ -227,16 +227,16 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         json.WriteStartArray("tasks");
         for (var index = 0; index < connector.ListedTaskCount; index++)
         {
-            WriteTask(json, connector.Name, index);
+            WriteTaskId(json, connector.Name, index);
         }
 
         json.WriteEndArray();
-        json.WriteString("type", ConnectRequests.TypeOf(worker, connector.Settings));
+        json.WriteString("type", ConnectRequests.GetConnectorType(worker, connector.Settings));
         Validation.WriteWarnings(json, warnings);
         json.WriteEndObject();
     }
 
-    private static void WriteTask(Utf8JsonWriter json, string connector, int index)
+    private static void WriteTaskId(Utf8JsonWriter json, string connector, int index)
     {
         json.WriteStartObject();
         json.WriteString("connector", connector);
@@ -244,7 +244,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         json.WriteEndObject();
     }
 
-    private static Task RespondAsync(HttpContext context, Stored stored)
+    private static Task RespondWithConnectorAsync(HttpContext context, Stored stored)
     {
         var (worker, connector, isNew, warnings) = stored;
         if (isNew)
@@ -261,16 +261,16 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
             context, json => WriteInfo(json, worker, connector, new RedactedSettings(context, worker), warnings), status);
     }
 
-    private async Task PutAsync(HttpContext context, Func<ConnectorConfig?, Dictionary<string, string?>> change)
+    private async Task CreateOrUpdateAsync(HttpContext context, Func<ConnectorConfig?, Dictionary<string, string?>> change)
     {
         var name = context.PathValue("connector")!;
-        var stored = await StoreAsync(name, change, initial: null, mayExist: true, context.RequestAborted);
-        await RespondAsync(context, stored);
+        var stored = await ValidateAndStoreAsync(name, change, initial: null, mayExist: true, context.RequestAborted);
+        await RespondWithConnectorAsync(context, stored);
     }
 
     /// <param name="change">Gets the current connector, or null, and returns the new settings.</param>
     /// <param name="initial">The state of a new connector; null to start it at once.</param>
-    private async Task<Stored> StoreAsync(
+    private async Task<Stored> ValidateAndStoreAsync(
         string name, Func<ConnectorConfig?, Dictionary<string, string?>> change, TargetState? initial, bool mayExist, CancellationToken cancellation)
     {
         while (true)
@@ -299,7 +299,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
             }
 
             await ConnectRequests.CreateTopicsAsync(worker, cancellation);
-            if (await TryWriteAsync(worker, name, settings, initial, old, cancellation) is { } written)
+            if (await TryWriteConfigAsync(worker, name, settings, initial, old, cancellation) is { } written)
             {
                 return new Stored(worker, written, IsNew: old is null, warnings);
             }
@@ -307,10 +307,10 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
     }
 
     /// <returns>Null where another request has changed the connector meanwhile.</returns>
-    private async Task<ConnectorConfig?> TryWriteAsync(
+    private async Task<ConnectorConfig?> TryWriteConfigAsync(
         Worker worker, string name, Dictionary<string, string?> settings, TargetState? initial, ConnectorConfig? old, CancellationToken cancellation)
     {
-        await _changing.WaitAsync(cancellation);
+        await _writeLock.WaitAsync(cancellation);
         try
         {
             await worker.Store.CatchUpAsync(cancellation);
@@ -319,11 +319,11 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
                 return null;
             }
 
-            List<KeyValuePair<string, byte[]?>> records = [ConfigReplay.Connector(name, settings)];
+            List<KeyValuePair<string, byte[]?>> records = [ConfigReplay.CreateConnectorRecord(name, settings)];
             if (old is null)
             {
                 // Write the target state before the settings, so that a connector that is created as stopped runs no task.
-                records.Insert(0, ConfigReplay.Target(name, initial ?? TargetState.Started));
+                records.Insert(0, ConfigReplay.CreateTargetRecord(name, initial ?? TargetState.Started));
             }
 
             var offset = await worker.Store.WriteConfigsAsync(records, cancellation);
@@ -333,7 +333,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
             {
                 // Another worker has created the connector at the same time and confirmed that to its user. Restore its configuration.
                 await worker.Store.WriteConfigsAsync(
-                    [ConfigReplay.Target(name, first.Target), ConfigReplay.Connector(name, first.Settings)], cancellation);
+                    [ConfigReplay.CreateTargetRecord(name, first.Target), ConfigReplay.CreateConnectorRecord(name, first.Settings)], cancellation);
                 return null;
             }
 
@@ -341,7 +341,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         }
         finally
         {
-            _changing.Release();
+            _writeLock.Release();
         }
     }
 

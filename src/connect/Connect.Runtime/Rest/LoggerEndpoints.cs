@@ -14,7 +14,7 @@ internal sealed class LoggerEndpoints(ConnectRequests requests, LogLevels levels
         foreach (var logger in levels.Loggers)
         {
             json.WritePropertyName(logger);
-            Write(json, levels.Of(logger)!.Value);
+            WriteLevel(json, levels.FindLoggerLevel(logger)!.Value);
         }
 
         json.WriteEndObject();
@@ -23,8 +23,8 @@ internal sealed class LoggerEndpoints(ConnectRequests requests, LogLevels levels
     public Task GetAsync(HttpContext context)
     {
         var logger = context.PathValue("logger")!;
-        var level = levels.Of(logger) ?? throw new RejectedException(StatusCodes.Status404NotFound, $"Logger {logger} not found.");
-        return ConnectRequests.RespondAsync(context, json => Write(json, level));
+        var level = levels.FindLoggerLevel(logger) ?? throw new RejectedException(StatusCodes.Status404NotFound, $"Logger {logger} not found.");
+        return ConnectRequests.RespondAsync(context, json => WriteLevel(json, level));
     }
 
     /// <summary>
@@ -34,7 +34,7 @@ internal sealed class LoggerEndpoints(ConnectRequests requests, LogLevels levels
     public async Task SetAsync(HttpContext context)
     {
         var logger = context.PathValue("logger")!;
-        var body = await ConnectRequests.BodyAsync(context);
+        var body = await ConnectRequests.ReadBodyAsync(context);
         if (!body.TryGetProperty("level", out var levelJson) || levelJson.ValueKind != JsonValueKind.String)
         {
             throw ConnectRequests.BadRequest("The request has no 'level', such as DEBUG.");
@@ -44,9 +44,9 @@ internal sealed class LoggerEndpoints(ConnectRequests requests, LogLevels levels
         var level = LogLevels.Find(name) ?? throw new RejectedException(StatusCodes.Status404NotFound, $"invalid log level '{name}'.");
         if (string.Equals(context.Request.Query["scope"], "cluster", StringComparison.OrdinalIgnoreCase))
         {
-            var worker = await requests.WorkerAsync(context);
+            var worker = await requests.GetWorkerAsync(context);
             await ConnectRequests.CreateTopicsAsync(worker, context.RequestAborted);
-            await worker.Store.WriteConfigsAsync([ConfigReplay.Logger(logger, level)], context.RequestAborted);
+            await worker.Store.WriteConfigsAsync([ConfigReplay.CreateLogLevelRecord(logger, level)], context.RequestAborted);
             await ConnectRequests.RespondAsync(context, StatusCodes.Status204NoContent);
             return;
         }
@@ -64,7 +64,7 @@ internal sealed class LoggerEndpoints(ConnectRequests requests, LogLevels levels
         });
     }
 
-    private static void Write(Utf8JsonWriter json, (LogLevel Level, long? ModifiedMs) level)
+    private static void WriteLevel(Utf8JsonWriter json, (LogLevel Level, long? ModifiedMs) level)
     {
         json.WriteStartObject();
         json.WriteString("level", LogLevels.NameOf(level.Level));

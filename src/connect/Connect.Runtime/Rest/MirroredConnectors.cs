@@ -11,7 +11,7 @@ internal static class MirroredConnectors
 
     /// <summary>Makes a copy this cluster's own, before it is started or a user changes its offsets.</summary>
     /// <exception cref="RejectedException">The mirror has not released it.</exception>
-    public static async Task TakeAsync(Worker worker, ConnectorConfig connector, CancellationToken cancellation)
+    public static async Task TakeOwnershipAsync(Worker worker, ConnectorConfig connector, CancellationToken cancellation)
     {
         if (connector.Settings.GetValueOrDefault(Token) is not { } token)
         {
@@ -26,23 +26,23 @@ internal static class MirroredConnectors
                     + $"If the source is gone, take it as it is: milena connect apply {connector.Name} --unset {Token}");
         }
 
-        await worker.Store.WriteConfigsAsync([ConfigReplay.Connector(connector.Name, connector.Settings.Remove(Token))], cancellation);
+        await worker.Store.WriteConfigsAsync([ConfigReplay.CreateConnectorRecord(connector.Name, connector.Settings.Remove(Token))], cancellation);
     }
 
     /// <summary>Checks who owns a connector before its offsets change. A mirror's request has <c>mirror=true</c>.</summary>
     /// <exception cref="RejectedException">
     /// A mirror asks for one of this cluster's connectors, or a user for a copy that the mirror has not released.
     /// </exception>
-    public static Task BeforeOffsetsAsync(HttpContext context, Worker worker, ConnectorConfig connector)
+    public static Task PrepareOffsetChangeAsync(HttpContext context, Worker worker, ConnectorConfig connector)
     {
-        if (!ConnectRequests.Flag(context, "mirror"))
+        if (!ConnectRequests.ReadQueryFlag(context, "mirror"))
         {
-            return TakeAsync(worker, connector, context.RequestAborted);
+            return TakeOwnershipAsync(worker, connector, context.RequestAborted);
         }
 
         if (!connector.Settings.ContainsKey(Token))
         {
-            throw IsOwn(connector);
+            throw CreateNotMirroredError(connector);
         }
 
         return Task.CompletedTask;
@@ -67,12 +67,12 @@ internal static class MirroredConnectors
 
         if (settings.ContainsKey(Token))
         {
-            throw IsOwn(old);
+            throw CreateNotMirroredError(old);
         }
 
         return false;
     }
 
-    private static RejectedException IsOwn(ConnectorConfig connector) =>
+    private static RejectedException CreateNotMirroredError(ConnectorConfig connector) =>
         new(StatusCodes.Status409Conflict, $"{connector.Name} is this cluster's own connector. No mirror changes it, and it takes no {Token}.");
 }

@@ -21,16 +21,16 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
     /// The prefix of keys that connectors add to offsets in Kafka's form. They are not shown, because they would not match a
     /// position that a user sets.
     /// </summary>
-    private const string Hidden = "milena_";
+    private const string HiddenKeyPrefix = "milena_";
 
-    private static readonly TimeSpan EndOfTasks = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan TaskStopTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>Shorter than the timeouts of callers, which get the offsets so far if a task does not end.</summary>
     private static readonly TimeSpan LastCommitTimeout = TimeSpan.FromSeconds(20);
 
     public async Task GetAsync(HttpContext context)
     {
-        var (worker, connector) = await requests.ConnectorAsync(context);
+        var (worker, connector) = await requests.GetConnectorAsync(context);
         if (connector.Target == TargetState.Stopped)
         {
             // The status shows no tasks as soon as the connector is stopped, but they commit once more as they end.
@@ -48,7 +48,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
                 json.WritePropertyName("partition");
                 SourceMap.Write(json, partition);
                 json.WritePropertyName("offset");
-                SourceMap.Write(json, offset.Where(part => !part.Key.StartsWith(Hidden, StringComparison.Ordinal)).ToDictionary());
+                SourceMap.Write(json, offset.Where(part => !part.Key.StartsWith(HiddenKeyPrefix, StringComparison.Ordinal)).ToDictionary());
                 json.WriteEndObject();
             }
 
@@ -59,10 +59,10 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
 
     public async Task ChangeAsync(HttpContext context)
     {
-        var (worker, connector) = await requests.ConnectorAsync(context);
+        var (worker, connector) = await requests.GetConnectorAsync(context);
         ThrowIfNotStopped(connector);
-        var changes = ReadChanges(await ConnectRequests.BodyAsync(context));
-        await MirroredConnectors.BeforeOffsetsAsync(context, worker, connector);
+        var changes = ReadChanges(await ConnectRequests.ReadBodyAsync(context));
+        await MirroredConnectors.PrepareOffsetChangeAsync(context, worker, connector);
         await WaitForTasksAsync(worker, connector, context.RequestAborted);
         if (IsSink(worker, connector))
         {
@@ -73,18 +73,18 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
             await ChangeSourceAsync(worker, connector, changes, context.RequestAborted);
         }
 
-        await SayAsync(context, worker, connector, "altered");
+        await RespondWithMessageAsync(context, worker, connector, "altered");
     }
 
     public async Task ResetAsync(HttpContext context)
     {
-        var (worker, connector) = await requests.ConnectorAsync(context);
+        var (worker, connector) = await requests.GetConnectorAsync(context);
         ThrowIfNotStopped(connector);
-        await MirroredConnectors.BeforeOffsetsAsync(context, worker, connector);
+        await MirroredConnectors.PrepareOffsetChangeAsync(context, worker, connector);
         await WaitForTasksAsync(worker, connector, context.RequestAborted);
         if (IsSink(worker, connector))
         {
-            var committed = await CommittedAsync(worker, connector, context.RequestAborted);
+            var committed = await ListCommittedOffsetsAsync(worker, connector, context.RequestAborted);
             if (committed.Count > 0)
             {
                 await worker.Parts.Client.Admin.DeleteGroupAsync(SinkGroup.Of(connector), context.RequestAborted);
@@ -92,17 +92,17 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
         }
         else
         {
-            var offsets = await ListSourceAsync(worker, connector, context.RequestAborted);
+            var offsets = await ListSourceOffsetsAsync(worker, connector, context.RequestAborted);
             var tombstones = offsets.Select(
                 offset => KeyValuePair.Create(offset.Partition, (IReadOnlyDictionary<string, object?>?)null));
-            await WriteSourceAsync(worker, connector, [.. tombstones], context.RequestAborted);
+            await WriteSourceOffsetsAsync(worker, connector, [.. tombstones], context.RequestAborted);
         }
 
-        await SayAsync(context, worker, connector, "reset");
+        await RespondWithMessageAsync(context, worker, connector, "reset");
     }
 
     private static bool IsSink(Worker worker, ConnectorConfig connector) =>
-        ConnectRequests.TypeOf(worker, connector.Settings) == PluginKinds.NameOf(PluginKind.Sink);
+        ConnectRequests.GetConnectorType(worker, connector.Settings) == PluginKinds.NameOf(PluginKind.Sink);
 
     /// <summary>Lists a connector's offsets. Those of a sink get the same form as those of a source.</summary>
     private static async Task<IEnumerable<OffsetEntry>> ListOffsetsAsync(
@@ -110,20 +110,20 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
     {
         if (!IsSink(worker, connector))
         {
-            var sourceOffsets = await ListSourceAsync(worker, connector, cancellation);
+            var sourceOffsets = await ListSourceOffsetsAsync(worker, connector, cancellation);
             return sourceOffsets.Select(offset => new OffsetEntry(offset.Partition, offset.Offset));
         }
 
-        var committed = await CommittedAsync(worker, connector, cancellation);
+        var committed = await ListCommittedOffsetsAsync(worker, connector, cancellation);
         return committed.Select(
-            pair => new OffsetEntry(MapOf(pair.Key), new Dictionary<string, object?> { [Offset] = pair.Value.Offset }));
+            pair => new OffsetEntry(ToPartitionMap(pair.Key), new Dictionary<string, object?> { [Offset] = pair.Value.Offset }));
     }
 
-    private static async Task<IReadOnlyDictionary<TopicPartition, CommittedOffset>> CommittedAsync(
+    private static async Task<IReadOnlyDictionary<TopicPartition, CommittedOffset>> ListCommittedOffsetsAsync(
         Worker worker, ConnectorConfig connector, CancellationToken cancellation) =>
         await worker.Parts.Client.Admin.ListGroupOffsetsAsync(SinkGroup.Of(connector), cancellation);
 
-    private static IReadOnlyDictionary<string, object?> MapOf(TopicPartition partition) =>
+    private static IReadOnlyDictionary<string, object?> ToPartitionMap(TopicPartition partition) =>
         new Dictionary<string, object?> { [Topic] = partition.Topic, [Partition] = partition.Partition };
 
     private static void ThrowIfNotStopped(ConnectorConfig connector)
@@ -138,7 +138,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
     /// <summary>Waits until the tasks have stopped. A task that is still stopping stores its own offsets, which would overwrite the user's.</summary>
     private static async Task WaitForTasksAsync(Worker worker, ConnectorConfig connector, CancellationToken cancellation)
     {
-        if (!await TryWaitForTasksAsync(worker, connector, EndOfTasks, cancellation))
+        if (!await TryWaitForTasksAsync(worker, connector, TaskStopTimeout, cancellation))
         {
             throw new RejectedException(StatusCodes.Status409Conflict, $"The tasks of {connector.Name} have not ended yet. Try again later.");
         }
@@ -153,7 +153,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
 
         // Subscribe before each check, so that no change in between is missed.
         var change = store.NextStatusChange();
-        while (store.Statuses.TasksOf(connector.Name).Any())
+        while (store.Statuses.ListTasks(connector.Name).Any())
         {
             if (timeout.IsCancellationRequested || store.Connectors.GetValueOrDefault(connector.Name)?.Target != TargetState.Stopped)
             {
@@ -198,7 +198,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
     private static async Task ChangeSourceAsync(
         Worker worker, ConnectorConfig connector, List<OffsetChange> changes, CancellationToken cancellation)
     {
-        var plugin = ConnectorSettings.PluginOf(connector.Name, connector.Settings, worker.Plugins);
+        var plugin = ConnectorSettings.GetConnectorPlugin(connector.Name, connector.Settings, worker.Plugins);
         await using var source = plugin.Create<SourceConnector>();
         try
         {
@@ -209,16 +209,16 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
             throw ConnectRequests.BadRequest(e.Message, e);
         }
 
-        await WriteSourceAsync(worker, connector, [.. changes.Select(change => KeyValuePair.Create(change.Partition, change.Offset))], cancellation);
+        await WriteSourceOffsetsAsync(worker, connector, [.. changes.Select(change => KeyValuePair.Create(change.Partition, change.Offset))], cancellation);
     }
 
-    private static async Task<IReadOnlyList<SourceOffset>> ListSourceAsync(Worker worker, ConnectorConfig connector, CancellationToken cancellation)
+    private static async Task<IReadOnlyList<SourceOffset>> ListSourceOffsetsAsync(Worker worker, ConnectorConfig connector, CancellationToken cancellation)
     {
         await using var offsets = new ConnectorOffsets(worker.Parts, worker.Parts.Resolve(connector.Settings));
         return await offsets.ListAsync(connector.Name, cancellation);
     }
 
-    private static async Task WriteSourceAsync(
+    private static async Task WriteSourceOffsetsAsync(
         Worker worker,
         ConnectorConfig connector,
         IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> changes,
@@ -247,7 +247,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
                 throw ConnectRequests.BadRequest($"A sink's 'partition' needs both '{Topic}' and '{Partition}'.");
             }
 
-            var topicPartition = new TopicPartition(topic, (int)Number(index, int.MaxValue, "partition"));
+            var topicPartition = new TopicPartition(topic, (int)ParseNumber(index, int.MaxValue, "partition"));
             if (offset is null)
             {
                 partitionsToReset.Add(topicPartition);
@@ -256,7 +256,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
             {
                 var value = offset.GetValueOrDefault(Offset)
                     ?? throw ConnectRequests.BadRequest($"A sink's 'offset' needs '{Offset}'. To delete the offset, give null.");
-                offsets[topicPartition] = new CommittedOffset(Number(value, long.MaxValue, "offset"));
+                offsets[topicPartition] = new CommittedOffset(ParseNumber(value, long.MaxValue, "offset"));
             }
         }
 
@@ -271,7 +271,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
 
             if (partitionsToReset.Count > 0)
             {
-                var committed = await CommittedAsync(worker, connector, cancellation);
+                var committed = await ListCommittedOffsetsAsync(worker, connector, cancellation);
                 var partitionsWithOffsets = partitionsToReset.FindAll(committed.ContainsKey);
                 if (partitionsWithOffsets.Count > 0)
                 {
@@ -291,7 +291,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
     }
 
     /// <summary>Numbers may be written as strings.</summary>
-    private static long Number(object value, long max, string fieldName)
+    private static long ParseNumber(object value, long max, string fieldName)
     {
         var text = Convert.ToString(value, CultureInfo.InvariantCulture);
         if (!long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number > max)
@@ -303,7 +303,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
         return number;
     }
 
-    private static async Task SayAsync(HttpContext context, Worker worker, ConnectorConfig connector, string action)
+    private static async Task RespondWithMessageAsync(HttpContext context, Worker worker, ConnectorConfig connector, string action)
     {
         await using var sink = CreateSinkOrNull(worker, connector);
         var message = $"The connector's offsets have been {action}.";
@@ -328,7 +328,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
             return null;
         }
 
-        return ConnectorSettings.PluginOf(connector.Name, connector.Settings, worker.Plugins).Create<SinkConnector>();
+        return ConnectorSettings.GetConnectorPlugin(connector.Name, connector.Settings, worker.Plugins).Create<SinkConnector>();
     }
 
     private readonly record struct OffsetEntry(

@@ -18,8 +18,8 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
             throw new RejectedException(StatusCodes.Status404NotFound, "This worker has no list of packages.");
         }
 
-        var listing = await find(ConnectRequests.Flag(context, "feeds"), context.RequestAborted);
-        var worker = await requests.WorkerAsync(context);
+        var listing = await find(ConnectRequests.ReadQueryFlag(context, "feeds"), context.RequestAborted);
+        var worker = await requests.GetWorkerAsync(context);
         var list = worker.Packages?.List ?? PackageList.None;
         var localPackages = listing.Packages.Where(package => package.State != PackageState.Available);
         var feedPackages = listing.Packages.Where(package => package.State == PackageState.Available);
@@ -35,12 +35,12 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
             json.WriteStartArray("packages");
             foreach (var package in localPackages)
             {
-                Write(json, package, () => WriteClasses(json, FindPackagePlugins(package, plugins, folders)));
+                WritePackage(json, package, () => WriteClasses(json, FindPackagePlugins(package, plugins, folders)));
             }
 
             foreach (var package in list.Packages)
             {
-                WriteShared(json, worker, package, list);
+                WriteSharedPackage(json, worker, package, list);
             }
 
             foreach (var package in feedPackages)
@@ -52,7 +52,7 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
                 }
 
                 var isNewer = versions.Any() && versions.Max(PluginVersions.Of) < PluginVersions.Of(package.Version);
-                Write(json, package, () => json.WriteBoolean("newer", isNewer));
+                WritePackage(json, package, () => json.WriteBoolean("newer", isNewer));
             }
 
             json.WriteEndArray();
@@ -61,7 +61,7 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
             {
                 json.WriteStartObject("hub");
                 json.WriteBoolean("has_feeds", hub.Bundles.HasFeeds);
-                var mayInstall = hub.Installers.Contains(UserOf(context))
+                var mayInstall = hub.Installers.Contains(GetUser(context))
                     && (context.Caller()?.WouldAllow(Operation.Alter, Resource.Cluster) ?? true);
                 json.WriteBoolean("may_install", mayInstall);
                 json.WriteEndObject();
@@ -74,17 +74,17 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
     public async Task InstallAsync(HttpContext context)
     {
         var user = RequireInstaller(context);
-        var worker = await requests.WorkerAsync(context);
-        var package = await worker.PackageChanges!.InstallAsync(context.PathValue("package")!, VersionIn(context), user);
-        await ConnectRequests.RespondAsync(context, json => WriteShared(json, worker, package, worker.Packages!.List));
+        var worker = await requests.GetWorkerAsync(context);
+        var package = await worker.PackageChanges!.InstallAsync(context.PathValue("package")!, ReadVersionParameter(context), user);
+        await ConnectRequests.RespondAsync(context, json => WriteSharedPackage(json, worker, package, worker.Packages!.List));
     }
 
     public async Task RemoveAsync(HttpContext context)
     {
         var user = RequireInstaller(context);
-        var worker = await requests.WorkerAsync(context);
+        var worker = await requests.GetWorkerAsync(context);
         var removed = await worker.PackageChanges!.RemoveAsync(
-            context.PathValue("package")!, VersionIn(context), user, packages => RequireUnused(worker, packages));
+            context.PathValue("package")!, ReadVersionParameter(context), user, packages => RequireUnused(worker, packages));
         await ConnectRequests.RespondAsync(context, json =>
         {
             json.WriteStartObject();
@@ -99,21 +99,21 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
     {
         foreach (var (setting, value) in settings)
         {
-            if (VersionSettingOf(setting) is not { } versionSetting || value is null)
+            if (FindVersionSetting(setting) is not { } versionSetting || value is null)
             {
                 continue;
             }
 
             var className = value.Trim();
             var versions = settings.GetValueOrDefault(versionSetting);
-            if (Has(going, className, versions) && !Has(staying, className, versions))
+            if (HasPlugin(going, className, versions) && !HasPlugin(staying, className, versions))
             {
                 return true;
             }
         }
 
         var url = settings.GetValueOrDefault("connection.url")?.Trim();
-        return url is not null && Opens(going, url) && !Opens(staying, url);
+        return url is not null && HasDialectFor(going, url) && !HasDialectFor(staying, url);
     }
 
     private static IEnumerable<Plugin> FindPackagePlugins(
@@ -128,7 +128,7 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
         return builtInPlugins.Where(plugin => plugin.Type.Assembly.GetName().Name == package.Id);
     }
 
-    private static bool Opens(List<Plugin> plugins, string url) => plugins.Exists(plugin =>
+    private static bool HasDialectFor(List<Plugin> plugins, string url) => plugins.Exists(plugin =>
     {
         try
         {
@@ -142,10 +142,10 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
         }
     });
 
-    private static Principal UserOf(HttpContext context) => context.Caller()?.Principal ?? Principal.Anonymous;
+    private static Principal GetUser(HttpContext context) => context.Caller()?.Principal ?? Principal.Anonymous;
 
     /// <summary>An empty version is refused, so that a script with an unset variable does not remove all versions.</summary>
-    private static string? VersionIn(HttpContext context) => context.Request.Query["version"] switch
+    private static string? ReadVersionParameter(HttpContext context) => context.Request.Query["version"] switch
     {
         [] => null,
         [{ Length: > 0 } version] => version,
@@ -157,7 +157,7 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
     {
         var hub = options.Hub ?? throw new RejectedException(
             StatusCodes.Status409Conflict, "This worker shares no plug-ins with its cluster: its node has no milena.connect.hub.secret.key.");
-        var user = UserOf(context);
+        var user = GetUser(context);
         if (hub.Installers.Contains(user))
         {
             return user;
@@ -191,7 +191,7 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
     }
 
     /// <returns>Null for a setting that names no class.</returns>
-    private static string? VersionSettingOf(string setting) => setting switch
+    private static string? FindVersionSetting(string setting) => setting switch
     {
         ConnectorSettings.Class => "connector.plugin.version",
         "key.converter" or "value.converter" or "header.converter" => $"{setting}.plugin.version",
@@ -199,7 +199,7 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
         _ => null,
     };
 
-    private static bool Has(List<Plugin> plugins, string name, string? versions)
+    private static bool HasPlugin(List<Plugin> plugins, string name, string? versions)
     {
         try
         {
@@ -212,7 +212,7 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
         }
     }
 
-    private static void WriteShared(Utf8JsonWriter json, Worker worker, SharedPackage shared, PackageList list)
+    private static void WriteSharedPackage(Utf8JsonWriter json, Worker worker, SharedPackage shared, PackageList list)
     {
         var package = new ConnectorPackage(shared.Id, shared.Version, shared.Description, shared.Kinds, PackageState.Installed)
         {
@@ -221,7 +221,7 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
             License = shared.License,
             ProjectUrl = shared.ProjectUrl,
         };
-        Write(json, package, () =>
+        WritePackage(json, package, () =>
         {
             var path = worker.Packages!.Folder.PathOf(shared);
             WriteClasses(json, worker.Plugins.Folders.Where(folder => folder.Path == path).SelectMany(folder => folder.Plugins));
@@ -243,7 +243,7 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
         });
     }
 
-    private static void Write(Utf8JsonWriter json, ConnectorPackage package, Action writeMore)
+    private static void WritePackage(Utf8JsonWriter json, ConnectorPackage package, Action writeMore)
     {
         json.WriteStartObject();
         json.WriteString("id", package.Id);

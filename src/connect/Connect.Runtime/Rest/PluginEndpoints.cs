@@ -11,8 +11,8 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
 {
     public async Task ListAsync(HttpContext context)
     {
-        var worker = await requests.WorkerAsync(context);
-        var connectorsOnly = ConnectRequests.Flag(context, "connectorsOnly", otherwise: true);
+        var worker = await requests.GetWorkerAsync(context);
+        var connectorsOnly = ConnectRequests.ReadQueryFlag(context, "connectorsOnly", otherwise: true);
         await ConnectRequests.RespondAsync(context, json =>
         {
             json.WriteStartArray();
@@ -28,7 +28,7 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
                 json.WriteString("class", plugin.ClassName);
                 json.WriteString("type", PluginKinds.NameOf(plugin.Kind));
                 json.WriteString("version", plugin.Version);
-                if (ConnectRequests.Flag(context, "describe"))
+                if (ConnectRequests.ReadQueryFlag(context, "describe"))
                 {
                     json.WriteString("title", plugin.Title);
                     json.WriteString("description", plugin.Description);
@@ -44,10 +44,10 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
 
     public async Task DescribeAsync(HttpContext context)
     {
-        var worker = await requests.WorkerAsync(context);
+        var worker = await requests.GetWorkerAsync(context);
         var name = context.PathValue("plugin")!;
         var version = context.Request.Query["version"].FirstOrDefault();
-        var (plugin, config) = Find(worker.Plugins, name, version);
+        var (plugin, config) = GetPluginConfig(worker.Plugins, name, version);
         IEnumerable<ConfigKey> keys = config;
         if (IsConnector(plugin))
         {
@@ -69,8 +69,8 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
 
     public async Task ValidateAsync(HttpContext context)
     {
-        var worker = await requests.WorkerAsync(context);
-        var settings = ConnectRequests.SettingsOf(await ConnectRequests.BodyAsync(context));
+        var worker = await requests.GetWorkerAsync(context);
+        var settings = ConnectRequests.ReadSettings(await ConnectRequests.ReadBodyAsync(context));
         var name = context.PathValue("plugin")!;
         if (settings.GetValueOrDefault(ConnectorSettings.Class) is { } className
             && worker.Plugins.FindConnector(className)?.ClassName != worker.Plugins.FindConnector(name)?.ClassName)
@@ -105,7 +105,7 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
 
     private static bool IsConnector(Plugin plugin) => plugin.Kind is PluginKind.Source or PluginKind.Sink;
 
-    private static (Plugin Plugin, ConfigDefinition Config) Find(PluginCatalog plugins, string name, string? version)
+    private static (Plugin Plugin, ConfigDefinition Config) GetPluginConfig(PluginCatalog plugins, string name, string? version)
     {
         try
         {

@@ -20,8 +20,8 @@ internal sealed class PreviewEndpoint(ConnectRequests requests, TimeSpan recordT
     public async Task ShowAsync(HttpContext context)
     {
         var count = ReadCountParameter(context);
-        var worker = await requests.WorkerAsync(context);
-        var settings = ConnectRequests.SettingsOf(await ConnectRequests.BodyAsync(context));
+        var worker = await requests.GetWorkerAsync(context);
+        var settings = ConnectRequests.ReadSettings(await ConnectRequests.ReadBodyAsync(context));
         settings[ConnectorSettings.Class] = context.PathValue("plugin")!;
         var notes = new ConcurrentQueue<string>();
         var records = new List<PreviewRecord>();
@@ -38,7 +38,7 @@ internal sealed class PreviewEndpoint(ConnectRequests requests, TimeSpan recordT
                 throw ConnectRequests.BadRequest("A sink has no preview: it would write.");
             }
 
-            await ReadAsync(preview, count, records, notes, context.RequestAborted);
+            await CollectRecordsAsync(preview, count, records, notes, context.RequestAborted);
         }
         catch (ConfigException e)
         {
@@ -71,7 +71,7 @@ internal sealed class PreviewEndpoint(ConnectRequests requests, TimeSpan recordT
         return count;
     }
 
-    private async Task ReadAsync(
+    private async Task CollectRecordsAsync(
         ConnectorPreview preview, int count, List<PreviewRecord> records, ConcurrentQueue<string> notes, CancellationToken aborted)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(aborted);

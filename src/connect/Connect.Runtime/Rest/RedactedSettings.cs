@@ -9,7 +9,7 @@ namespace Milena.Connect.Runtime.Rest;
 /// <remarks>Mirrors, <c>milena apply</c> and Kafka's tools copy and compare settings, so such a client needs the real ones.</remarks>
 internal sealed class RedactedSettings(HttpContext context, Worker worker)
 {
-    private readonly bool _showsAll = context.Caller()?.WouldAllow(Operation.Alter, Resource.Cluster) ?? true;
+    private readonly bool _showsSecrets = context.Caller()?.WouldAllow(Operation.Alter, Resource.Cluster) ?? true;
 
     /// <summary>Puts the stored secrets back into settings that a client has read with placeholders.</summary>
     /// <param name="old">Null for a new connector.</param>
@@ -31,7 +31,7 @@ internal sealed class RedactedSettings(HttpContext context, Worker worker)
                 }
             }
 
-            if (takesSecret || !TakesAnyText(name))
+            if (takesSecret || !AcceptsLiteralPlaceholder(name))
             {
                 throw ConnectRequests.BadRequest($"{name} is '{placeholder}', which is only shown in place of a secret. Give the real value.");
             }
@@ -43,7 +43,7 @@ internal sealed class RedactedSettings(HttpContext context, Worker worker)
     public IReadOnlyDictionary<string, string?> Of(IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?>? task = null)
     {
         var settings = task ?? connector;
-        if (_showsAll)
+        if (_showsSecrets)
         {
             return settings;
         }
@@ -61,6 +61,6 @@ internal sealed class RedactedSettings(HttpContext context, Worker worker)
     }
 
     /// <summary>Whether a setting may mean a placeholder as text for records, as the replacement of MaskField does.</summary>
-    private static bool TakesAnyText(string name) =>
+    private static bool AcceptsLiteralPlaceholder(string name) =>
         name.StartsWith("transforms.", StringComparison.Ordinal) || name.EndsWith(".placeholder", StringComparison.Ordinal);
 }

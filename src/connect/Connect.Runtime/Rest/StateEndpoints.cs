@@ -9,30 +9,30 @@ internal sealed class StateEndpoints(ConnectRequests requests)
 {
     public async Task GetAsync(HttpContext context)
     {
-        var (worker, connector) = await requests.ConnectorAsync(context, name =>
+        var (worker, connector) = await requests.GetConnectorAsync(context, name =>
             $"The connector {name} has no status: it does not exist, or has not started yet.");
-        await ConnectRequests.RespondAsync(context, json => Write(json, worker, connector, withRates: WantsRates(context)));
+        await ConnectRequests.RespondAsync(context, json => WriteConnectorStatus(json, worker, connector, withRates: WantsRates(context)));
     }
 
     public async Task GetTaskAsync(HttpContext context)
     {
         string DescribeUnknownTask(string name) => $"The task {name}-{context.PathValue("task")} has no status: it does not exist, or has not started yet.";
-        var (worker, connector) = await requests.ConnectorAsync(context, DescribeUnknownTask);
-        var task = TaskOf(context, connector, DescribeUnknownTask);
+        var (worker, connector) = await requests.GetConnectorAsync(context, DescribeUnknownTask);
+        var task = ReadTaskIndex(context, connector, DescribeUnknownTask);
         await ConnectRequests.RespondAsync(
             context, json => WriteStatus(json, task, worker.Store.Statuses.Find(connector.Name, task), FindUnconfirmed(worker, connector)));
     }
 
     public async Task SetTargetAsync(HttpContext context, TargetState target)
     {
-        var (worker, connector) = await requests.ConnectorAsync(context, UnknownConnector);
+        var (worker, connector) = await requests.GetConnectorAsync(context, DescribeUnknownConnector);
         var isStopping = target == TargetState.Stopped;
         if (!isStopping)
         {
-            await MirroredConnectors.TakeAsync(worker, connector, context.RequestAborted);
+            await MirroredConnectors.TakeOwnershipAsync(worker, connector, context.RequestAborted);
         }
 
-        await worker.Store.WriteConfigsAsync([ConfigReplay.Target(connector.Name, target)], context.RequestAborted);
+        await worker.Store.WriteConfigsAsync([ConfigReplay.CreateTargetRecord(connector.Name, target)], context.RequestAborted);
         var status = isStopping ? StatusCodes.Status204NoContent : StatusCodes.Status202Accepted;
         await ConnectRequests.RespondAsync(context, status);
     }
@@ -42,8 +42,8 @@ internal sealed class StateEndpoints(ConnectRequests requests)
     /// </summary>
     public async Task FenceAsync(HttpContext context)
     {
-        var (worker, connector) = await requests.ConnectorAsync(context, UnknownConnector);
-        if (ConnectRequests.TypeOf(worker, connector.Settings) != PluginKinds.NameOf(PluginKind.Source))
+        var (worker, connector) = await requests.GetConnectorAsync(context, DescribeUnknownConnector);
+        if (ConnectRequests.GetConnectorType(worker, connector.Settings) != PluginKinds.NameOf(PluginKind.Source))
         {
             throw ConnectRequests.BadRequest($"{connector.Name} is no source: only the tasks of sources write in transactions that can be fenced.");
         }
@@ -61,13 +61,13 @@ internal sealed class StateEndpoints(ConnectRequests requests)
     /// </summary>
     public async Task RestartAsync(HttpContext context)
     {
-        var (worker, connector) = await requests.ConnectorAsync(context, UnknownConnector);
-        var includeTasks = ConnectRequests.Flag(context, "includeTasks");
-        var onlyFailed = ConnectRequests.Flag(context, "onlyFailed");
+        var (worker, connector) = await requests.GetConnectorAsync(context, DescribeUnknownConnector);
+        var includeTasks = ConnectRequests.ReadQueryFlag(context, "includeTasks");
+        var onlyFailed = ConnectRequests.ReadQueryFlag(context, "onlyFailed");
         // Take the statuses before the request is written: a failed job may run again before the write completes.
-        var response = StateJson.WriteValue(json => Write(json, worker, connector, MarkRestarting, includeTasks));
+        var response = StateJson.WriteValue(json => WriteConnectorStatus(json, worker, connector, MarkRestarting, includeTasks));
         await worker.Store.WriteConfigsAsync(
-            [ConfigReplay.Restart(new RestartRequest(connector.Name, includeTasks, onlyFailed))], context.RequestAborted);
+            [ConfigReplay.CreateRestartRecord(new RestartRequest(connector.Name, includeTasks, onlyFailed))], context.RequestAborted);
         if (includeTasks || onlyFailed)
         {
             await context.WriteAsync(response, StatusCodes.Status202Accepted);
@@ -86,11 +86,11 @@ internal sealed class StateEndpoints(ConnectRequests requests)
 
     public async Task RestartTaskAsync(HttpContext context)
     {
-        var (worker, connector) = await requests.ConnectorAsync(context, UnknownConnector);
-        var task = TaskOf(
+        var (worker, connector) = await requests.GetConnectorAsync(context, DescribeUnknownConnector);
+        var task = ReadTaskIndex(
             context, connector, name => $"The connector '{name}' runs no task {context.PathValue("task")}. Its /status lists the tasks.");
         await worker.Store.WriteConfigsAsync(
-            [ConfigReplay.Restart(new RestartRequest(connector.Name, IncludeTasks: true, OnlyFailed: false) { Task = task })],
+            [ConfigReplay.CreateRestartRecord(new RestartRequest(connector.Name, IncludeTasks: true, OnlyFailed: false) { Task = task })],
             context.RequestAborted);
         await ConnectRequests.RespondAsync(context, StatusCodes.Status204NoContent);
     }
@@ -98,13 +98,13 @@ internal sealed class StateEndpoints(ConnectRequests requests)
     /// <summary>Also responds for an unknown connector, as Kafka's worker does.</summary>
     public async Task ListTopicsAsync(HttpContext context)
     {
-        var worker = await requests.WorkerAsync(context);
+        var worker = await requests.GetWorkerAsync(context);
         var connector = context.PathValue("connector")!;
         await ConnectRequests.RespondAsync(context, json =>
         {
             json.WriteStartObject();
             json.WriteStartObject(connector);
-            ConnectRequests.WriteTexts(json, "topics", worker.Store.Statuses.TopicsOf(connector));
+            ConnectRequests.WriteTexts(json, "topics", worker.Store.Statuses.ListTopics(connector));
             json.WriteEndObject();
             json.WriteEndObject();
         });
@@ -112,24 +112,24 @@ internal sealed class StateEndpoints(ConnectRequests requests)
 
     public async Task ResetTopicsAsync(HttpContext context)
     {
-        var worker = await requests.WorkerAsync(context);
+        var worker = await requests.GetWorkerAsync(context);
         await ForgetTopicsAsync(worker, context.PathValue("connector")!, context.RequestAborted);
         await ConnectRequests.RespondAsync(context, StatusCodes.Status202Accepted);
     }
 
     public static async Task ForgetTopicsAsync(Worker worker, string connector, CancellationToken cancellation)
     {
-        var records = worker.Store.Statuses.TopicsOf(connector).Select(topic => StatusReplay.Topic(connector, topic, 0, default, isUsed: false))
+        var records = worker.Store.Statuses.ListTopics(connector).Select(topic => StatusReplay.CreateTopicRecord(connector, topic, 0, default, isUsed: false))
             .ToList();
         worker.Board.ForgetTopics(connector);
         await worker.Store.WriteStatusesAsync(records, cancellation);
     }
 
-    public static bool WantsRates(HttpContext context) => ConnectRequests.Flag(context, "rates");
+    public static bool WantsRates(HttpContext context) => ConnectRequests.ReadQueryFlag(context, "rates");
 
     /// <param name="change">Maps a known status to the one to show; null shows it unchanged.</param>
     /// <param name="changeTasks">Whether <paramref name="change"/> is for the tasks too.</param>
-    public static void Write(
+    public static void WriteConnectorStatus(
         Utf8JsonWriter json, Worker worker, ConnectorConfig connector, Func<PluginStatus, PluginStatus>? change = null, bool changeTasks = true,
         bool withRates = false)
     {
@@ -138,27 +138,27 @@ internal sealed class StateEndpoints(ConnectRequests requests)
         json.WriteStartObject();
         json.WriteString("name", connector.Name);
         json.WritePropertyName("connector");
-        WriteStatus(json, null, Changed(statuses.Find(connector.Name, null), change), unconfirmed);
+        WriteStatus(json, null, MapStatus(statuses.Find(connector.Name, null), change), unconfirmed);
         json.WriteStartArray("tasks");
         var taskChange = changeTasks ? change : null;
         for (var index = 0; index < connector.ListedTaskCount; index++)
         {
-            var rate = withRates ? statuses.RateOf(new JobId(connector.Name, index)) : null;
-            var status = Changed(statuses.Find(connector.Name, index), taskChange);
+            var rate = withRates ? statuses.FindRate(new JobId(connector.Name, index)) : null;
+            var status = MapStatus(statuses.Find(connector.Name, index), taskChange);
             WriteStatus(json, index, status, unconfirmed, rate);
         }
 
         json.WriteEndArray();
-        json.WriteString("type", ConnectRequests.TypeOf(worker, connector.Settings));
+        json.WriteString("type", ConnectRequests.GetConnectorType(worker, connector.Settings));
         json.WriteEndObject();
     }
 
-    private static PluginStatus? Changed(PluginStatus? status, Func<PluginStatus, PluginStatus>? change) =>
+    private static PluginStatus? MapStatus(PluginStatus? status, Func<PluginStatus, PluginStatus>? change) =>
         status is null || change is null ? status : change(status);
 
     private static string? FindUnconfirmed(Worker worker, ConnectorConfig connector)
     {
-        var isSink = ConnectRequests.TypeOf(worker, connector.Settings) == "sink";
+        var isSink = ConnectRequests.GetConnectorType(worker, connector.Settings) == "sink";
         var consumerGroup = isSink ? SinkGroup.Of(connector) : null;
         return worker.FindUnconfirmed(consumerGroup);
     }
@@ -205,9 +205,9 @@ internal sealed class StateEndpoints(ConnectRequests requests)
         json.WriteEndObject();
     }
 
-    private static string UnknownConnector(string name) => ConnectRequests.NotFound(name).Message;
+    private static string DescribeUnknownConnector(string name) => ConnectRequests.NotFound(name).Message;
 
-    private static int TaskOf(HttpContext context, ConnectorConfig connector, Func<string, string> describeUnknown)
+    private static int ReadTaskIndex(HttpContext context, ConnectorConfig connector, Func<string, string> describeUnknown)
     {
         if (!int.TryParse(context.PathValue("task"), out var task) || task < 0 || task >= connector.ListedTaskCount)
         {

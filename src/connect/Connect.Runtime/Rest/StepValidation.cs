@@ -28,14 +28,14 @@ internal static class StepValidation
     {
         foreach (var alias in settings.ListOf(listSetting).Distinct())
         {
-            foreach (var result in Check(kind, $"{listSetting}.{alias}.", alias, settings, plugins))
+            foreach (var result in ValidateStep(kind, $"{listSetting}.{alias}.", alias, settings, plugins))
             {
                 yield return result with { Key = result.Key with { Group = $"{group}: {alias}" } };
             }
         }
     }
 
-    private static List<ConfigResult> Check(
+    private static List<ConfigResult> ValidateStep(
         PluginKind kind, string prefix, string alias, IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins)
     {
         var stepSettings = settings.Under(prefix);
@@ -46,7 +46,7 @@ internal static class StepValidation
             plugin = plugins.Find(kind, className, stepSettings.GetValueOrDefault(ConnectorSettings.VersionOfPlugin));
         }
 
-        List<ConfigKey> keys = [.. ClassKeysOf(kind, alias)];
+        List<ConfigKey> keys = [.. DefineClassSettings(kind, alias)];
         if (plugin is not null)
         {
             keys.AddRange(Validation.ConfigOf(plugin));
@@ -72,7 +72,7 @@ internal static class StepValidation
                 TransformChain.CreateTransform(plugins, settings, alias).Dispose();
                 EnsureNegateHasPredicate(prefix, stepSettings);
             });
-            RunCheck(results, prefix, TransformChain.PredicateName, () => TransformChain.PredicateOf(settings, alias));
+            RunCheck(results, prefix, TransformChain.PredicateName, () => TransformChain.FindPredicateAlias(settings, alias));
         }
         else
         {
@@ -121,7 +121,7 @@ internal static class StepValidation
         }
     }
 
-    private static ConfigKey[] ClassKeysOf(PluginKind kind, string alias) =>
+    private static ConfigKey[] DefineClassSettings(PluginKind kind, string alias) =>
     [
         new(TransformChain.Type, ConfigType.Class, $"Class for the '{alias}' {PluginKinds.NameOf(kind)}.")
         {

@@ -49,7 +49,7 @@ internal static class Validation
         try
         {
             var resolved = parts.Resolve(settings);
-            var plugin = ConnectorSettings.PluginOf(resolved.GetValueOrDefault(ConnectorSettings.Name) ?? "", resolved, parts.Plugins);
+            var plugin = ConnectorSettings.GetConnectorPlugin(resolved.GetValueOrDefault(ConnectorSettings.Name) ?? "", resolved, parts.Plugins);
             await using var connector = plugin.Create<Connector>();
             var results = ValidateEachSetting(connector, plugin, resolved, parts);
 
@@ -70,7 +70,7 @@ internal static class Validation
 
             if (invalidSettings.Count == 0 && problems.Count == 0)
             {
-                problems.AddRange(await RequestAsync(connector, resolved, cancellation));
+                problems.AddRange(await RunConnectorValidationAsync(connector, resolved, cancellation));
             }
 
             problems.ForEach(problem => AddError(results, problem, resolved));
@@ -116,7 +116,7 @@ internal static class Validation
             .. connector.Config.Validate(settings),
         ];
         var validatedNames = results.ConvertAll(result => result.Key.Name);
-        results.AddRange(ConverterKeysOf(settings, parts.Plugins).ExceptBy(validatedNames, result => result.Key.Name));
+        results.AddRange(ValidateConverters(settings, parts.Plugins).ExceptBy(validatedNames, result => result.Key.Name));
         return results;
     }
 
@@ -124,7 +124,7 @@ internal static class Validation
         setting == parent || setting.StartsWith($"{parent}.", StringComparison.Ordinal);
 
     /// <summary>Runs the connector's own validation on another thread, because it may call a server and block.</summary>
-    private static async Task<IReadOnlyList<ConfigProblem>> RequestAsync(
+    private static async Task<IReadOnlyList<ConfigProblem>> RunConnectorValidationAsync(
         Connector connector, IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation)
     {
         try
@@ -187,7 +187,7 @@ internal static class Validation
     }
 
     /// <summary>Validates the settings of the converters that the connector names.</summary>
-    private static IEnumerable<ConfigResult> ConverterKeysOf(IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins)
+    private static IEnumerable<ConfigResult> ValidateConverters(IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins)
     {
         return ValidateConverter(ConnectorSettings.KeyConverter, PluginKind.Converter).Concat(ValidateConverter(ConnectorSettings.ValueConverter, PluginKind.Converter))
             .Concat(ValidateConverter(ConnectorSettings.HeaderConverter, PluginKind.HeaderConverter));

@@ -15,7 +15,7 @@ internal sealed class CallRetries(TaskRunner task, ErrorPolicy errors, TimeProvi
     public TimeSpan Pause { get; private set; }
 
     /// <summary>The time left until the next call, but no more than <paramref name="max"/>: a task has other work during a long pause.</summary>
-    public TimeSpan RestOfPause(TimeSpan max)
+    public TimeSpan GetRemainingPause(TimeSpan max)
     {
         var remaining = IsFailing ? Pause - time.GetElapsedTime(_failedAt) : TimeSpan.Zero;
         if (remaining < TimeSpan.FromMilliseconds(1))
@@ -28,7 +28,7 @@ internal sealed class CallRetries(TaskRunner task, ErrorPolicy errors, TimeProvi
     }
 
     /// <summary>The call has succeeded, or is no longer needed.</summary>
-    public void Succeeded()
+    public void ResetFailures()
     {
         if (IsFailing)
         {
@@ -38,7 +38,7 @@ internal sealed class CallRetries(TaskRunner task, ErrorPolicy errors, TimeProvi
     }
 
     /// <returns>False if the call has failed for longer than <c>errors.retry.timeout</c>.</returns>
-    public bool TryAgain(RetriableException failure)
+    public bool TryScheduleRetry(RetriableException failure)
     {
         _failedAt = time.GetTimestamp();
         if (_failures == 0)

@@ -20,7 +20,7 @@ internal static class ClientSettings
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>A connector cannot override these: it would go to another cluster, or have other rights, than its configuration says.</summary>
-    private static readonly HashSet<string> OfIdentity = ["bootstrap.servers", "sasl.jaas.config", "ssl.keystore.location", "ssl.keystore.key"];
+    private static readonly HashSet<string> IdentityKeys = ["bootstrap.servers", "sasl.jaas.config", "ssl.keystore.location", "ssl.keystore.key"];
 
     /// <summary>The keys that have an effect on a producer, without a prefix.</summary>
     public static IEnumerable<string> ProducerKeys => OfProducer.Keys.Concat(OfClient.Keys);
@@ -30,41 +30,41 @@ internal static class ClientSettings
 
     /// <param name="worker">Applies where the connector has no override.</param>
     /// <exception cref="ConfigException">A value is wrong.</exception>
-    public static ProducerOptions ProducerOf(IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
+    public static ProducerOptions ReadProducerOptions(IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
     {
-        var workerOptions = Read(worker, WorkersProducer, OfProducer, new ProducerOptions());
-        return Read(connector, ProducerPrefix, OfProducer, workerOptions);
+        var workerOptions = ApplySettings(worker, WorkersProducer, OfProducer, new ProducerOptions());
+        return ApplySettings(connector, ProducerPrefix, OfProducer, workerOptions);
     }
 
-    /// <inheritdoc cref="ProducerOf"/>
-    public static ConsumerOptions ConsumerOf(IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
+    /// <inheritdoc cref="ReadProducerOptions"/>
+    public static ConsumerOptions ReadConsumerOptions(IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
     {
         var defaults = new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero, SessionTimeout = SessionTimeout };
-        var workerOptions = Read(worker, WorkersConsumer, OfConsumer, defaults);
-        return Read(connector, ConsumerPrefix, OfConsumer, workerOptions);
+        var workerOptions = ApplySettings(worker, WorkersConsumer, OfConsumer, defaults);
+        return ApplySettings(connector, ConsumerPrefix, OfConsumer, workerOptions);
     }
 
     /// <summary>The options of the client under a task's producer or consumer.</summary>
     /// <param name="prefix"><see cref="ProducerPrefix"/> or <see cref="ConsumerPrefix"/>.</param>
     /// <param name="usual">The options of the worker's own client.</param>
     /// <exception cref="ConfigException">A value is wrong, or the connector names another cluster or login.</exception>
-    public static ClientOptions ClientOf(
+    public static ClientOptions ReadClientOptions(
         string prefix, IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker, ClientOptions usual)
     {
         foreach (var (name, value) in connector.Under(prefix))
         {
-            if (OfIdentity.Contains(name) && !string.IsNullOrEmpty(value))
+            if (IdentityKeys.Contains(name) && !string.IsNullOrEmpty(value))
             {
                 throw new ConfigException($"{prefix}{name} cannot be set: connectors use the cluster and the credentials of their worker. Remove it.");
             }
         }
 
         var workerPrefix = prefix == ProducerPrefix ? WorkersProducer : WorkersConsumer;
-        var workerOptions = Read(worker, workerPrefix, OfClient, usual);
-        return Read(connector, prefix, OfClient, workerOptions);
+        var workerOptions = ApplySettings(worker, workerPrefix, OfClient, usual);
+        return ApplySettings(connector, prefix, OfClient, workerOptions);
     }
 
-    private static T Read<T>(IReadOnlyDictionary<string, string?> settings, string prefix, Dictionary<string, Func<T, string, T>> setters, T options)
+    private static T ApplySettings<T>(IReadOnlyDictionary<string, string?> settings, string prefix, Dictionary<string, Func<T, string, T>> setters, T options)
     {
         var values = settings.Under(prefix);
         // Apply the settings in the order of their table, because some depend on earlier ones.

@@ -15,14 +15,14 @@ internal sealed class DeadLetters : IAsyncDisposable
     public const string Replicas = "errors.deadletterqueue.topic.replication.factor";
     public const string WithContext = "errors.deadletterqueue.context.headers.enable";
 
-    private const string Prefix = "__connect.errors.";
+    private const string HeaderPrefix = "__connect.errors.";
 
     private readonly TaskSetup _setup;
     private readonly string _topic;
     private readonly int? _replicas;
     private readonly bool _hasContext;
     private readonly Producer _producer;
-    private bool _isOpen;
+    private bool _topicExists;
 
     /// <summary>
     /// The original of each record, because a sink may reject a record long after it got it. An entry is collected with its record.
@@ -53,7 +53,7 @@ internal sealed class DeadLetters : IAsyncDisposable
     public void TrackOriginal(SinkRecord record, ConsumedRecord<byte[], byte[]> original) => _originals.AddOrUpdate(record, original);
 
     /// <exception cref="ConnectException">The record is not one that the sink was given.</exception>
-    public ConsumedRecord<byte[], byte[]> OriginalOf(SinkRecord record)
+    public ConsumedRecord<byte[], byte[]> GetOriginal(SinkRecord record)
     {
         if (!_originals.TryGetValue(record, out var original))
         {
@@ -67,14 +67,14 @@ internal sealed class DeadLetters : IAsyncDisposable
     /// <exception cref="ClientException">The topic is missing and cannot be created.</exception>
     public async ValueTask AddAsync(ConsumedRecord<byte[], byte[]> record, RecordFailure failure, CancellationToken cancellation)
     {
-        if (!_isOpen)
+        if (!_topicExists)
         {
             await CreateTopicAsync(cancellation);
-            _isOpen = true;
+            _topicExists = true;
         }
 
         ConnectMetrics.CountDeadLetter(_setup);
-        var headers = _hasContext ? [.. record.Headers, .. ContextOf(record, failure)] : record.Headers;
+        var headers = _hasContext ? [.. record.Headers, .. CreateContextHeaders(record, failure)] : record.Headers;
         await _producer.PostAsync(
             _topic, record.Key, record.Value, headers, timestamp: record.Timestamp, cancellation: cancellation);
     }
@@ -89,14 +89,14 @@ internal sealed class DeadLetters : IAsyncDisposable
         }
         catch (ClientException)
         {
-            ConnectMetrics.CountLostLetter(_setup);
+            ConnectMetrics.CountDeadLetterFailure(_setup);
             throw;
         }
     }
 
     public ValueTask DisposeAsync() => _producer.DisposeAsync();
 
-    private IEnumerable<KeyValuePair<string, byte[]?>> ContextOf(ConsumedRecord<byte[], byte[]> record, RecordFailure failure)
+    private IEnumerable<KeyValuePair<string, byte[]?>> CreateContextHeaders(ConsumedRecord<byte[], byte[]> record, RecordFailure failure)
     {
         var redactor = _setup.Parts.Secrets.Of(new JobId(_setup.Connector, _setup.Index));
         (string Name, string Value)[] context =
@@ -112,7 +112,7 @@ internal sealed class DeadLetters : IAsyncDisposable
             ("exception.message", redactor.HideKnown(failure.Cause.Message)),
             ("exception.stacktrace", redactor.HideKnown(failure.Cause.ToString())),
         ];
-        return context.Select(entry => KeyValuePair.Create(Prefix + entry.Name, (byte[]?)Encoding.UTF8.GetBytes(entry.Value)));
+        return context.Select(entry => KeyValuePair.Create(HeaderPrefix + entry.Name, (byte[]?)Encoding.UTF8.GetBytes(entry.Value)));
     }
 
     private async Task CreateTopicAsync(CancellationToken cancellation)

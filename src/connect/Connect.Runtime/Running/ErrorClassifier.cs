@@ -18,8 +18,8 @@ internal static class ErrorClassifier
         { Stage: ErrorStage.Produce } => failure.Cause is ClientException { Code: var code } && IsRecordError(code),
 
         // A sink that rejects a record has judged the error, and may use any type for it.
-        { Stage: ErrorStage.Put } => !Causes.Any(failure.Cause, IsAboutSystem),
-        _ => Causes.Any(failure.Cause, IsValueError) && !Causes.Any(failure.Cause, IsAboutSystem),
+        { Stage: ErrorStage.Put } => !Causes.Any(failure.Cause, IsSystemError),
+        _ => Causes.Any(failure.Cause, IsValueError) && !Causes.Any(failure.Cause, IsSystemError),
     };
 
     private static bool IsRecordError(ErrorCode code) => code is
@@ -37,7 +37,7 @@ internal static class ErrorClassifier
         _ => false,
     };
 
-    private static bool IsAboutSystem(Exception error) => error switch
+    private static bool IsSystemError(Exception error) => error switch
     {
         RetriableException or ConfigException => true,
         (IOException and not EndOfStreamException) or UnauthorizedAccessException or SocketException => true,

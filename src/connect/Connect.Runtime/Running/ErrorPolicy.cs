@@ -84,7 +84,7 @@ internal sealed partial class ErrorPolicy
     /// <summary>Runs a record through its converters and transforms. Retriable errors are retried for <c>errors.retry.timeout</c>.</summary>
     /// <returns>An attempt with a failure if the record must be skipped.</returns>
     /// <exception cref="ConnectException">The record cannot be handled, and the settings do not tolerate that.</exception>
-    public async ValueTask<Attempt<T>> TryAsync<TRecord, T>(
+    public async ValueTask<Attempt<T>> ProcessRecordAsync<TRecord, T>(
         TRecord record, Func<TRecord, ProcessingContext, ValueTask<T?>> work, CancellationToken cancellation)
     {
         var processing = new ProcessingContext();
@@ -97,7 +97,7 @@ internal sealed partial class ErrorPolicy
                 ClearFailure(attempt);
                 return new Attempt<T>(result, null);
             }
-            catch (RetriableException e) when (MayTryAgain(ref firstFailureAt))
+            catch (RetriableException e) when (CanRetry(ref firstFailureAt))
             {
                 ConnectMetrics.CountRetry(_task.Setup);
                 _task.SetFailure(FailureTracker.Records, e.Message);
@@ -142,7 +142,7 @@ internal sealed partial class ErrorPolicy
     /// <summary>Counts a skipped record in the task's status, and logs it if the settings ask for that.</summary>
     /// <param name="describe">Describes the record's position and timestamp.</param>
     /// <param name="origin">Where a sink's record is; null for a source's.</param>
-    public void Log(RecordFailure failure, Func<string> describe, RecordOrigin? origin = null)
+    public void ReportSkippedRecord(RecordFailure failure, Func<string> describe, RecordOrigin? origin = null)
     {
         var cause = $"{failure.Stage}: {failure.Cause.Message}";
         if (origin is (var topic, var partition, var offset))
@@ -171,7 +171,7 @@ internal sealed partial class ErrorPolicy
         }
     }
 
-    private bool MayTryAgain(ref long firstFailureAt)
+    private bool CanRetry(ref long firstFailureAt)
     {
         if (firstFailureAt == 0)
         {

@@ -41,7 +41,7 @@ internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interv
             + "'requested' does without that check.")
         {
             Default = "requested", Group = Group, DisplayName = "Exactly once support", Width = ConfigWidth.Short,
-            FindProblem = OneOf("REQUIRED", "REQUESTED"),
+            FindProblem = RequireOneOf("REQUIRED", "REQUESTED"),
         },
         new(
             BoundaryName,
@@ -50,7 +50,7 @@ internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interv
             + "or where the connector says (connector).")
         {
             Default = "poll", Group = Group, DisplayName = "Transaction Boundary", Width = ConfigWidth.Short,
-            FindProblem = OneOf("INTERVAL", "POLL", "CONNECTOR"),
+            FindProblem = RequireOneOf("INTERVAL", "POLL", "CONNECTOR"),
         },
         new(
             IntervalName, ConfigType.Long,
@@ -88,7 +88,7 @@ internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interv
         var values = config.Parse(connector);
         var boundary = Enum.Parse<TransactionBoundary>(values.GetString(BoundaryName), ignoreCase: true);
         var hasInterval = connector.GetValueOrDefault(IntervalName) is not null;
-        var interval = hasInterval ? values.GetMs(IntervalName) : WorkerTimes.FlushIntervalOf(worker);
+        var interval = hasInterval ? values.GetMs(IntervalName) : WorkerTimes.ReadFlushInterval(worker);
         return new ExactlyOnce(boundary, interval);
     }
 
@@ -132,7 +132,7 @@ internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interv
     private static string? RequireNonBlank(object value) =>
         string.IsNullOrWhiteSpace((string)value) ? "It cannot be empty" : null;
 
-    private static Func<object, string?> OneOf(params string[] values)
+    private static Func<object, string?> RequireOneOf(params string[] values)
     {
         var problem = $"Write one of {string.Join(", ", values)}, in upper or lower case";
         return value => values.Contains((string)value, StringComparer.OrdinalIgnoreCase) ? null : problem;

@@ -16,26 +16,26 @@ internal sealed class ExactlyOnceRunner : SourceRunner
     private const int MaxRecords = 100_000;
 
     private readonly ExactlyOnce _settings;
-    private readonly SourceTransactions? _wishes;
+    private readonly SourceTransactions? _boundaryRequests;
     private readonly string _offsetTopic;
     private readonly Dictionary<string, SourceRecord> _offsets = [];
-    private List<SourceRecord> _open = [];
+    private List<SourceRecord> _uncommittedRecords = [];
     private List<SourceRecord> _arrived = [];
-    private (IReadOnlyDictionary<string, object?> Partition, string Text)? _last;
+    private (IReadOnlyDictionary<string, object?> Partition, string Text)? _lastPartition;
     private Transaction? _transaction;
-    private Task _copied = Task.CompletedTask;
-    private long _ended;
+    private Task _offsetCopy = Task.CompletedTask;
+    private long _intervalStart;
 
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
     public ExactlyOnceRunner(TaskSetup setup, SourceConnector connector)
-        : base(setup, connector, options => ForTransactions(setup, options))
+        : base(setup, connector, options => ConfigureForTransactions(setup, options))
     {
         _settings = ExactlyOnce.Of(Settings, setup.Parts.WorkerSettings);
         _offsetTopic = ConnectorOffsets.TopicOf(setup.Parts, Settings);
-        _wishes = _settings.Boundary == TransactionBoundary.Connector ? new SourceTransactions() : null;
+        _boundaryRequests = _settings.Boundary == TransactionBoundary.Connector ? new SourceTransactions() : null;
     }
 
-    public override ISourceTransactions? Transactions => _wishes;
+    public override ISourceTransactions? Transactions => _boundaryRequests;
 
     protected override async Task WorkAsync(Action started, CancellationToken stopping)
     {
@@ -44,17 +44,17 @@ internal sealed class ExactlyOnceRunner : SourceRunner
         await Setup.Parts.Fence.CheckAsync(Setup, stopping);
         await StartPluginAsync(stopping);
         started();
-        _ended = Setup.Parts.Time.GetTimestamp();
+        _intervalStart = Setup.Parts.Time.GetTimestamp();
         try
         {
-            await ReadAsync(stopping);
+            await RunPollLoopAsync(stopping);
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
-            BeginToEnd();
-            await EndAsync("commit its last records", EndOpenAsync);
-            await EndAsync("tell its plug-in what has arrived", ReportArrivedAsync);
-            await EndAsync("copy its offsets to the workers' topic", () => _copied);
+            StartShutdownTimer();
+            await RunShutdownStepAsync("commit its last records", EndOpenTransactionAsync);
+            await RunShutdownStepAsync("tell its plug-in what has arrived", ReportArrivedAsync);
+            await RunShutdownStepAsync("copy its offsets to the workers' topic", () => _offsetCopy);
         }
     }
 
@@ -70,7 +70,7 @@ internal sealed class ExactlyOnceRunner : SourceRunner
     }
 
     /// <summary>Transactions need an idempotent producer, whatever a connector's settings say.</summary>
-    private static ProducerOptions ForTransactions(TaskSetup setup, ProducerOptions options)
+    private static ProducerOptions ConfigureForTransactions(TaskSetup setup, ProducerOptions options)
     {
         var exactlyOnce = ExactlyOnce.Of(setup.AllSettings, setup.Parts.WorkerSettings);
         var offsetTopic = ConnectorOffsets.TopicOf(setup.Parts, setup.AllSettings);
@@ -85,7 +85,7 @@ internal sealed class ExactlyOnceRunner : SourceRunner
 
         return options with
         {
-            TransactionalId = setup.Parts.Fence!.IdOf(setup.Connector, setup.Index),
+            TransactionalId = setup.Parts.Fence!.GetTransactionalId(setup.Connector, setup.Index),
             Idempotent = true,
             Acks = -1,
             MaxInFlight = Math.Min(options.MaxInFlight, new ProducerOptions().MaxInFlight),
@@ -99,7 +99,7 @@ internal sealed class ExactlyOnceRunner : SourceRunner
         };
     }
 
-    private async Task ReadAsync(CancellationToken stopping)
+    private async Task RunPollLoopAsync(CancellationToken stopping)
     {
         while (true)
         {
@@ -110,22 +110,22 @@ internal sealed class ExactlyOnceRunner : SourceRunner
 
             stopping.ThrowIfCancellationRequested();
             await ReportArrivedAsync();
-            var hasOpenInterval = _settings.Boundary == TransactionBoundary.Interval && _open.Count > 0;
+            var hasOpenInterval = _settings.Boundary == TransactionBoundary.Interval && _uncommittedRecords.Count > 0;
             var records = hasOpenInterval ? await PollUntilDueAsync(stopping) : await PollAsync(stopping);
             using var watch = WatchBatch(records.Count);
             foreach (var record in records)
             {
                 // Send all polled records, even if the task is stopped meanwhile: not every source can deliver them again.
-                await SendAsync(record);
-                await ApplyBoundaryAsync(_wishes?.Take(record) ?? SourceTransactions.End.None);
+                await SendRecordAsync(record);
+                await ApplyBoundaryAsync(_boundaryRequests?.Take(record) ?? SourceTransactions.End.None);
             }
 
             var afterBatch = _settings.Boundary switch
             {
                 TransactionBoundary.Poll => SourceTransactions.End.Commit,
-                TransactionBoundary.Interval when IsDue() => SourceTransactions.End.Commit,
+                TransactionBoundary.Interval when IsCommitDue() => SourceTransactions.End.Commit,
                 TransactionBoundary.Interval => SourceTransactions.End.None,
-                _ => _wishes!.Take(),
+                _ => _boundaryRequests!.Take(),
             };
             await ApplyBoundaryAsync(afterBatch);
         }
@@ -135,11 +135,11 @@ internal sealed class ExactlyOnceRunner : SourceRunner
     private async Task PauseAsync(CancellationToken stopping)
     {
         // End the transaction before pausing: it would time out, and block consumers until then.
-        await EndOpenAsync();
+        await EndOpenTransactionAsync();
 
         // The plug-in will continue after the records whose transaction it has not ended. So abort them now, and send
         // them again after the pause.
-        var recordsToResend = _open;
+        var recordsToResend = _uncommittedRecords;
         if (recordsToResend.Count > 0)
         {
             if (_transaction is not null)
@@ -148,21 +148,21 @@ internal sealed class ExactlyOnceRunner : SourceRunner
                 _transaction = null;
             }
 
-            _open = [];
+            _uncommittedRecords = [];
             Memory.Shrink(Memory.Bytes);
             _offsets.Clear();
         }
 
-        await RestAsync(stopping);
+        await WaitWhilePausedAsync(stopping);
         foreach (var record in recordsToResend)
         {
-            await SendAsync(record);
+            await SendRecordAsync(record);
         }
     }
 
-    private TimeSpan TimeLeft() => _settings.Interval - Setup.Parts.Time.GetElapsedTime(_ended);
+    private TimeSpan GetRemainingInterval() => _settings.Interval - Setup.Parts.Time.GetElapsedTime(_intervalStart);
 
-    private bool IsDue() => _open.Count >= MaxRecords || Memory.IsBufferFull || TimeLeft() <= TimeSpan.Zero;
+    private bool IsCommitDue() => _uncommittedRecords.Count >= MaxRecords || Memory.IsBufferFull || GetRemainingInterval() <= TimeSpan.Zero;
 
     /// <summary>
     /// Polls the plug-in, and commits meanwhile when the interval ends, so that an idle source does not hold back its last records.
@@ -174,12 +174,12 @@ internal sealed class ExactlyOnceRunner : SourceRunner
         try
         {
             using var waiting = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-            var remaining = TimeSpan.FromTicks(Math.Max(0, TimeLeft().Ticks));
+            var remaining = TimeSpan.FromTicks(Math.Max(0, GetRemainingInterval().Ticks));
             var intervalEnd = Task.Delay(remaining, Setup.Parts.Time, waiting.Token);
             var firstCompleted = await Task.WhenAny(poll, intervalEnd);
             if (firstCompleted == intervalEnd && !stopping.IsCancellationRequested)
             {
-                await CommitAsync();
+                await CommitTransactionAsync();
             }
 
             await waiting.CancelAsync();
@@ -187,7 +187,7 @@ internal sealed class ExactlyOnceRunner : SourceRunner
         catch
         {
             // Wait for the poll, because the plug-in must not be called again before it has returned.
-            BeginToEnd();
+            StartShutdownTimer();
             await polling.CancelAsync();
             await ((Task)poll).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw;
@@ -196,7 +196,7 @@ internal sealed class ExactlyOnceRunner : SourceRunner
         return await poll;
     }
 
-    private async ValueTask SendAsync(SourceRecord record)
+    private async ValueTask SendRecordAsync(SourceRecord record)
     {
         if (await PrepareAsync(record, Abandoned) is { } outgoing)
         {
@@ -217,12 +217,12 @@ internal sealed class ExactlyOnceRunner : SourceRunner
             catch (ClientException e) when (Errors.IsTolerant && e.Code is ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge)
             {
                 // The record was never sent, so the transaction can continue without it.
-                Errors.Log(new RecordFailure(ErrorStage.Produce, JavaNames.Of(e), e), () => Describe(record));
+                Errors.ReportSkippedRecord(new RecordFailure(ErrorStage.Produce, JavaNames.Of(e), e), () => Describe(record));
             }
         }
 
-        _offsets[TextOf(record.SourcePartition)] = record;
-        _open.Add(record);
+        _offsets[GetPartitionKey(record.SourcePartition)] = record;
+        _uncommittedRecords.Add(record);
     }
 
     private async Task ApplyBoundaryAsync(SourceTransactions.End end)
@@ -236,7 +236,7 @@ internal sealed class ExactlyOnceRunner : SourceRunner
         if (end != SourceTransactions.End.None)
         {
             // Commit the offsets after an abort too: the source continues after the records that it has aborted.
-            await CommitAsync();
+            await CommitTransactionAsync();
         }
     }
 
@@ -244,14 +244,14 @@ internal sealed class ExactlyOnceRunner : SourceRunner
     /// Ends the transaction before a pause or a stop. If the plug-in defines the boundaries, records that it has not committed are
     /// aborted and delivered again.
     /// </summary>
-    private Task EndOpenAsync() => _wishes is null ? CommitAsync() : ApplyBoundaryAsync(_wishes.Take());
+    private Task EndOpenTransactionAsync() => _boundaryRequests is null ? CommitTransactionAsync() : ApplyBoundaryAsync(_boundaryRequests.Take());
 
-    private async Task CommitAsync()
+    private async Task CommitTransactionAsync()
     {
         var startedAt = Setup.Parts.Time.GetTimestamp();
         if (_offsets.Count == 0)
         {
-            _ended = startedAt;
+            _intervalStart = startedAt;
             return;
         }
 
@@ -269,8 +269,8 @@ internal sealed class ExactlyOnceRunner : SourceRunner
 
             await _transaction.CommitAsync(Abandoned);
             // Wait for the previous copy first, so that an older offset cannot overwrite a newer one.
-            await _copied;
-            _copied = Offsets.CopyAsync(Setup.Connector, offsets, Abandoned);
+            await _offsetCopy;
+            _offsetCopy = Offsets.CopyAsync(Setup.Connector, offsets, Abandoned);
         }
         catch
         {
@@ -279,22 +279,22 @@ internal sealed class ExactlyOnceRunner : SourceRunner
         }
 
         // After the commit, so that a slow one leaves the next transaction its whole interval.
-        _ended = Setup.Parts.Time.GetTimestamp();
+        _intervalStart = Setup.Parts.Time.GetTimestamp();
         ReportCommit(Setup.Parts.Time.GetElapsedTime(startedAt));
         _transaction = null;
         _offsets.Clear();
-        _arrived.AddRange(_open);
-        _open = [];
+        _arrived.AddRange(_uncommittedRecords);
+        _uncommittedRecords = [];
         Memory.Shrink(Memory.Bytes);
     }
 
     /// <summary>Caches the last result, because most sources use the same object for all records of a partition.</summary>
-    private string TextOf(IReadOnlyDictionary<string, object?> partition)
+    private string GetPartitionKey(IReadOnlyDictionary<string, object?> partition)
     {
-        if (_last is not { } last || !ReferenceEquals(last.Partition, partition))
+        if (_lastPartition is not { } last || !ReferenceEquals(last.Partition, partition))
         {
-            last = (partition, SourceMap.TextOf(partition));
-            _last = last;
+            last = (partition, SourceMap.ToCanonicalText(partition));
+            _lastPartition = last;
         }
 
         return last.Text;

@@ -10,10 +10,10 @@ internal sealed class OverridePolicy
     private const string All = "All";
 
     /// <summary>The suffix of the Java class names.</summary>
-    private const string ClassEnd = "ConnectorClientConfigOverridePolicy";
+    private const string ClassSuffix = "ConnectorClientConfigOverridePolicy";
 
     private static readonly string[] Prefixes = [ClientSettings.ProducerPrefix, ClientSettings.ConsumerPrefix, ClientSettings.AdminPrefix];
-    private static readonly HashSet<string> OfPrincipal = ["security.protocol", "sasl.jaas.config", "sasl.mechanism"];
+    private static readonly HashSet<string> PrincipalKeys = ["security.protocol", "sasl.jaas.config", "sasl.mechanism"];
 
     private readonly string _name;
 
@@ -30,12 +30,12 @@ internal sealed class OverridePolicy
     public static OverridePolicy Of(IReadOnlyDictionary<string, string?> worker)
     {
         var className = worker.GetValueOrDefault(Setting) ?? All;
-        var name = className[(className.LastIndexOf('.') + 1)..].Replace(ClassEnd, "", StringComparison.Ordinal);
+        var name = className[(className.LastIndexOf('.') + 1)..].Replace(ClassSuffix, "", StringComparison.Ordinal);
         return name switch
         {
             All => new OverridePolicy(name, null),
             "None" => new OverridePolicy(name, []),
-            "Principal" => new OverridePolicy(name, OfPrincipal),
+            "Principal" => new OverridePolicy(name, PrincipalKeys),
             "Allowlist" => new OverridePolicy(name, [.. worker.ListOf(ListSetting)]),
             _ => throw new ConfigException(Setting, className, "it must be one of All, None, Principal, Allowlist"),
         };

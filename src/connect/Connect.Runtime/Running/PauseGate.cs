@@ -4,7 +4,7 @@ namespace Milena.Connect.Runtime;
 internal sealed class PauseGate
 {
     private readonly Lock _lock = new();
-    private TaskCompletionSource _opened = Opened();
+    private TaskCompletionSource _opened = CreateCompletedSource();
 
     public bool IsClosed
     {
@@ -27,7 +27,7 @@ internal sealed class PauseGate
 
     public Task WhenOpenAsync(CancellationToken cancellation) => _opened.Task.WaitAsync(cancellation);
 
-    private static TaskCompletionSource Opened()
+    private static TaskCompletionSource CreateCompletedSource()
     {
         var opened = new TaskCompletionSource();
         opened.SetResult();

@@ -4,9 +4,9 @@ namespace Milena.Connect.Runtime;
 internal static class RecordMemory
 {
     private const long BytesPerRecord = 400;
-    private const long BytesPerByte = 4;
+    private const long ExpansionFactor = 4;
 
-    public static long Of(int serializedBytes) => BytesPerRecord + (BytesPerByte * serializedBytes);
+    public static long Of(int serializedBytes) => BytesPerRecord + (ExpansionFactor * serializedBytes);
 
     public static long Of(byte[]? key, byte[]? value) => Of((key?.Length ?? 0) + (value?.Length ?? 0));
 }

@@ -15,7 +15,7 @@ internal static class RunnerSettings
     private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>The settings in which sources name the topic that they write to.</summary>
-    private static readonly string[] WrittenTopics = ["topic", "kafka.topic"];
+    private static readonly string[] TargetTopicSettings = ["topic", "kafka.topic"];
 
     public static ConfigDefinition Sink { get; } =
     [
@@ -26,7 +26,7 @@ internal static class RunnerSettings
         new(TopicPattern, ConfigType.String, "In place of names: the topics are read whose whole name matches.")
         {
             Default = "", Importance = ConfigImportance.High, Group = "Common", DisplayName = "Topics regex", Width = ConfigWidth.Long,
-            FindProblem = value => ProblemOf((string)value),
+            FindProblem = value => FindPatternProblem((string)value),
         },
         new(DeadLetters.TopicName, ConfigType.String, "The topic for records that are passed over. None without it.")
         {
@@ -69,12 +69,12 @@ internal static class RunnerSettings
             new(ConnectorSettings.Transforms, () => CheckAliases(ConnectorSettings.Transforms, settings)),
             new(ConnectorSettings.Predicates, () => CheckAliases(ConnectorSettings.Predicates, settings)),
             .. kindChecks,
-            new(ConnectorSettings.Class, () => ClientSettings.ProducerOf(settings, parts.WorkerSettings)),
+            new(ConnectorSettings.Class, () => ClientSettings.ReadProducerOptions(settings, parts.WorkerSettings)),
             CreateClientCheck(ClientSettings.ProducerPrefix, settings, parts),
         ];
         foreach (var check in checks)
         {
-            if (ProblemOf(check.Run) is not { } problem)
+            if (RunCheck(check.Run) is not { } problem)
             {
                 continue;
             }
@@ -112,7 +112,7 @@ internal static class RunnerSettings
         }
 
         var deadLetterTopic = settings.GetValueOrDefault(DeadLetters.TopicName);
-        if (ProblemOf(pattern) is { } problem)
+        if (FindPatternProblem(pattern) is { } problem)
         {
             throw new ConfigException(TopicPattern, pattern, problem);
         }
@@ -160,14 +160,14 @@ internal static class RunnerSettings
         }
 
         yield return new(Topics, () => CheckTopics(Topics, settings.ListOf(Topics)));
-        yield return new(ConnectorSettings.Class, () => ClientSettings.ConsumerOf(settings, parts.WorkerSettings));
+        yield return new(ConnectorSettings.Class, () => ClientSettings.ReadConsumerOptions(settings, parts.WorkerSettings));
         yield return CreateClientCheck(ClientSettings.ConsumerPrefix, settings, parts);
     }
 
     private static IEnumerable<SettingCheck> CreateSourceChecks(
         IReadOnlyDictionary<string, string?> settings, WorkerDependencies parts)
     {
-        foreach (var name in WrittenTopics)
+        foreach (var name in TargetTopicSettings)
         {
             // Skip topic names with ${…}: some connectors replace that with parts of the record.
             if (settings.GetValueOrDefault(name) is { Length: > 0 } topic && !topic.Contains("${", StringComparison.Ordinal))
@@ -183,7 +183,7 @@ internal static class RunnerSettings
 
     private static SettingCheck CreateClientCheck(
         string prefix, IReadOnlyDictionary<string, string?> settings, WorkerDependencies parts) =>
-        new(ConnectorSettings.Class, () => ClientSettings.ClientOf(prefix, settings, parts.WorkerSettings, parts.Client.Options));
+        new(ConnectorSettings.Class, () => ClientSettings.ReadClientOptions(prefix, settings, parts.WorkerSettings, parts.Client.Options));
 
     private static SettingCheck CreateConverterCheck(
         string name, IReadOnlyDictionary<string, string?> settings, WorkerDependencies parts)
@@ -227,7 +227,7 @@ internal static class RunnerSettings
         }
     }
 
-    private static string? ProblemOf(Action check)
+    private static string? RunCheck(Action check)
     {
         try
         {
@@ -240,7 +240,7 @@ internal static class RunnerSettings
         }
     }
 
-    private static string? ProblemOf(string pattern)
+    private static string? FindPatternProblem(string pattern)
     {
         try
         {

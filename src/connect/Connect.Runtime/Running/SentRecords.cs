@@ -21,15 +21,15 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
         Channel.CreateBounded<Sent>(new BoundedChannelOptions(MaxRecords) { SingleReader = true, SingleWriter = true });
     private readonly SemaphoreSlim _progress = new(0);
     private readonly Lock _lock = new();
-    private readonly HashSet<string> _stuck = [];
+    private readonly HashSet<string> _stuckPartitions = [];
     private Dictionary<string, SourceRecord> _offsets = [];
     private List<SourceRecord> _arrived = [];
 
     /// <summary>Offsets without a record. They count as arrived when they are stored.</summary>
-    private List<SourceRecord> _alone = [];
-    private TaskCompletionSource _wanted = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private (IReadOnlyDictionary<string, object?> Partition, string Text)? _last;
-    private long _bytes;
+    private List<SourceRecord> _offsetOnlyRecords = [];
+    private TaskCompletionSource _storeRequested = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private (IReadOnlyDictionary<string, object?> Partition, string Text)? _lastPartition;
+    private long _inFlightBytes;
 
     /// <summary>Called before a wait for a delivery. Its result is disposed after the wait.</summary>
     public Func<IDisposable>? WatchDelivery { get; init; }
@@ -41,7 +41,7 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
         {
             lock (_lock)
             {
-                return _wanted.Task;
+                return _storeRequested.Task;
             }
         }
     }
@@ -51,7 +51,7 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
     /// </summary>
     public async ValueTask WaitForCapacityAsync(CancellationToken cancellation)
     {
-        while (Interlocked.Read(ref _bytes) > MaxBytes || held is { IsBufferFull: true })
+        while (Interlocked.Read(ref _inFlightBytes) > MaxBytes || held is { IsBufferFull: true })
         {
             await _progress.WaitAsync(cancellation);
         }
@@ -63,7 +63,7 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
     /// <param name="delivery">Completes when the record is in its topic. Already complete for a skipped record.</param>
     public void Add(SourceRecord record, ValueTask<RecordPosition> delivery, int bytes)
     {
-        Interlocked.Add(ref _bytes, bytes);
+        Interlocked.Add(ref _inFlightBytes, bytes);
         held?.Overdraw(RecordMemory.Of(bytes));
         if (!_sent.Writer.TryWrite(new Sent(record, delivery, bytes)))
         {
@@ -76,7 +76,7 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
 
     /// <summary>Tracks the deliveries. Completes after <see cref="Complete"/>, when the outcome of every record is known.</summary>
     /// <exception cref="DataException">A source partition cannot be stored.</exception>
-    public async Task FollowAsync()
+    public async Task TrackDeliveriesAsync()
     {
         await foreach (var sent in _sent.Reader.ReadAllAsync())
         {
@@ -91,21 +91,21 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
                 failure = e;
             }
 
-            var partition = TextOf(sent.Record.SourcePartition);
+            var partition = GetPartitionKey(sent.Record.SourcePartition);
             if (failure is not null && !failed(sent.Record, failure))
             {
                 // Stop advancing this partition's offset, so that it is read again from this record.
-                _stuck.Add(partition);
+                _stuckPartitions.Add(partition);
             }
-            else if (!_stuck.Contains(partition))
+            else if (!_stuckPartitions.Contains(partition))
             {
                 lock (_lock)
                 {
                     _offsets[partition] = sent.Record;
                     if (sent.Record.IsOffsetAlone)
                     {
-                        _alone.Add(sent.Record);
-                        _wanted.TrySetResult();
+                        _offsetOnlyRecords.Add(sent.Record);
+                        _storeRequested.TrySetResult();
                     }
                     else
                     {
@@ -115,7 +115,7 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
             }
 
             held?.Shrink(RecordMemory.Of(sent.Bytes));
-            var remainingBytes = Interlocked.Add(ref _bytes, -sent.Bytes);
+            var remainingBytes = Interlocked.Add(ref _inFlightBytes, -sent.Bytes);
             if (remainingBytes <= MaxBytes && _progress.CurrentCount == 0)
             {
                 _progress.Release();
@@ -145,12 +145,12 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
     {
         lock (_lock)
         {
-            var taken = (_offsets, _alone);
+            var taken = (_offsets, _offsetOnlyRecords);
             _offsets = [];
-            _alone = [];
-            if (_wanted.Task.IsCompleted)
+            _offsetOnlyRecords = [];
+            if (_storeRequested.Task.IsCompleted)
             {
-                _wanted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                _storeRequested = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             }
 
             return taken;
@@ -158,7 +158,7 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
     }
 
     /// <summary>Marks offsets without a record as arrived. Call it when they are stored.</summary>
-    public void Arrive(List<SourceRecord> alone)
+    public void MarkArrived(List<SourceRecord> alone)
     {
         lock (_lock)
         {
@@ -171,7 +171,7 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
     {
         lock (_lock)
         {
-            _alone.InsertRange(0, alone);
+            _offsetOnlyRecords.InsertRange(0, alone);
             foreach (var (partition, record) in offsets)
             {
                 _offsets.TryAdd(partition, record);
@@ -180,12 +180,12 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
     }
 
     /// <summary>Caches the last result, because most sources use the same object for all records of a partition.</summary>
-    private string TextOf(IReadOnlyDictionary<string, object?> partition)
+    private string GetPartitionKey(IReadOnlyDictionary<string, object?> partition)
     {
-        if (_last is not { } last || !ReferenceEquals(last.Partition, partition))
+        if (_lastPartition is not { } last || !ReferenceEquals(last.Partition, partition))
         {
-            last = (partition, SourceMap.TextOf(partition));
-            _last = last;
+            last = (partition, SourceMap.ToCanonicalText(partition));
+            _lastPartition = last;
         }
 
         return last.Text;

@@ -5,17 +5,17 @@ namespace Milena.Connect.Runtime;
 /// <summary>Records that a sink has not taken yet.</summary>
 internal sealed class SinkBatch
 {
-    private readonly Dictionary<SinkPartition, long> _next = [];
+    private readonly Dictionary<SinkPartition, long> _nextOffsets = [];
 
     public List<SinkRecord> Records { get; } = [];
 
     /// <summary>For each partition, the offset after its last record, even if that record was skipped.</summary>
-    public IReadOnlyDictionary<SinkPartition, long> Next => _next;
+    public IReadOnlyDictionary<SinkPartition, long> Next => _nextOffsets;
 
     /// <param name="record">Null for a skipped record.</param>
     public void Add(SinkPartition partition, long offset, SinkRecord? record)
     {
-        _next[partition] = offset + 1;
+        _nextOffsets[partition] = offset + 1;
         if (record is not null)
         {
             Records.Add(record);
@@ -23,12 +23,12 @@ internal sealed class SinkBatch
     }
 
     /// <summary>For each partition, the offset of its first record that is not done, or the offset after its last record.</summary>
-    public Dictionary<SinkPartition, long> NextAfter(Func<SinkRecord, bool> isDone, SinkHistories histories)
+    public Dictionary<SinkPartition, long> FindResumeOffsets(Func<SinkRecord, bool> isDone, SinkHistories histories)
     {
-        var next = new Dictionary<SinkPartition, long>(_next);
+        var next = new Dictionary<SinkPartition, long>(_nextOffsets);
         foreach (var record in Records.Where(record => !isDone(record)))
         {
-            var origin = histories.InLog(record.Origin);
+            var origin = histories.ToLogOrigin(record.Origin);
             var partition = new SinkPartition(origin.Topic, origin.Partition);
             next[partition] = Math.Min(next[partition], origin.Offset);
         }
@@ -41,7 +41,7 @@ internal sealed class SinkBatch
     {
         foreach (var partition in partitions)
         {
-            if (_next.Remove(partition))
+            if (_nextOffsets.Remove(partition))
             {
                 Records.RemoveAll(record => record.Origin.Topic == partition.Topic && record.Origin.Partition == partition.Partition);
             }
@@ -50,7 +50,7 @@ internal sealed class SinkBatch
 
     public void Clear()
     {
-        _next.Clear();
+        _nextOffsets.Clear();
         Records.Clear();
     }
 }

@@ -9,25 +9,25 @@ namespace Milena.Connect.Runtime;
 /// </summary>
 internal sealed class SinkConsumer(Consumer<byte[], byte[]> consumer)
 {
-    private bool _isHeld;
+    private bool _isPaused;
 
-    public void Hold(bool isPaused)
+    public void SetPaused(bool isPaused)
     {
-        if (isPaused != _isHeld)
+        if (isPaused != _isPaused)
         {
-            _isHeld = isPaused;
-            Adopt(consumer.Assignment);
+            _isPaused = isPaused;
+            ApplyPauseState(consumer.Assignment);
         }
     }
 
     /// <summary>Pauses or resumes new partitions, to match the others.</summary>
-    public void Adopt(IReadOnlyCollection<TopicPartition> partitions)
+    public void ApplyPauseState(IReadOnlyCollection<TopicPartition> partitions)
     {
         foreach (var partition in partitions)
         {
-            IfAssigned(() =>
+            TryRunIfAssigned(() =>
             {
-                if (_isHeld)
+                if (_isPaused)
                 {
                     consumer.Pause(partition);
                 }
@@ -41,13 +41,13 @@ internal sealed class SinkConsumer(Consumer<byte[], byte[]> consumer)
 
     public void Seek(TopicPartition partition, long offset)
     {
-        if (IfAssigned(() => consumer.Seek(partition, offset)))
+        if (TryRunIfAssigned(() => consumer.Seek(partition, offset)))
         {
-            Adopt([partition]);
+            ApplyPauseState([partition]);
         }
     }
 
-    private static bool IfAssigned(Action action)
+    private static bool TryRunIfAssigned(Action action)
     {
         try
         {

@@ -30,7 +30,7 @@ internal sealed class SinkGaps(DropLog drops, SinkPositions positions)
             }
 
             // Otherwise each start would meet the gap again, until the partition has a new record.
-            positions.Put(new SinkPartition(gap.Partition.Topic, gap.Partition.Partition), gap.NextOffset);
+            positions.MarkDelivered(new SinkPartition(gap.Partition.Topic, gap.Partition.Partition), gap.NextOffset);
         }
     }
 

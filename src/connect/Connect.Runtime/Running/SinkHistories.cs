@@ -19,7 +19,7 @@ internal sealed class SinkHistories(AdminClient admin)
 
     public PartitionHistory this[SinkPartition partition] => _histories.GetValueOrDefault(partition, PartitionHistory.Unforked);
 
-    public static PartitionHistory HistoryOf(TopicForks forks, int partition)
+    public static PartitionHistory CreateHistory(TopicForks forks, int partition)
     {
         if (forks.All.IsEmpty)
         {
@@ -44,7 +44,7 @@ internal sealed class SinkHistories(AdminClient admin)
             // A broker of an earlier version reports no forks.
             if (response.Values.GetValueOrDefault(partition.Topic) is { All.IsEmpty: false } forks)
             {
-                _histories[partition] = HistoryOf(forks, partition.Partition);
+                _histories[partition] = CreateHistory(forks, partition.Partition);
             }
 
             _epochs.Remove(partition);
@@ -64,7 +64,7 @@ internal sealed class SinkHistories(AdminClient admin)
         }
 
         var response = await admin.DescribeForksAtLeadersAsync(changedPartitions, cancellation);
-        foreach (var partitionRecords in records.Where(record => changedPartitions.Contains(record.TopicPartition)).GroupBy(PartitionOf))
+        foreach (var partitionRecords in records.Where(record => changedPartitions.Contains(record.TopicPartition)).GroupBy(GetPartition))
         {
             var partition = partitionRecords.Key;
             var first = partitionRecords.First();
@@ -80,7 +80,7 @@ internal sealed class SinkHistories(AdminClient admin)
             }
 
             // A broker of an earlier version reports no forks. Without the known ones, the sink would skip records.
-            var history = forks.All.IsEmpty ? this[partition] : HistoryOf(forks, partition.Partition);
+            var history = forks.All.IsEmpty ? this[partition] : CreateHistory(forks, partition.Partition);
 
             // A task that ran during the cutover may have waited beyond the start of the fork, at an offset of the lost cluster.
             var newForks = history.Forks.Except(this[partition].Forks);
@@ -97,7 +97,7 @@ internal sealed class SinkHistories(AdminClient admin)
     }
 
     /// <summary>Where a record is in the log, for messages.</summary>
-    public RecordOrigin InLog(RecordOrigin origin) =>
+    public RecordOrigin ToLogOrigin(RecordOrigin origin) =>
         origin with { Offset = this[new SinkPartition(origin.Topic, origin.Partition)].ToLogOffset(origin.Offset) };
 
     /// <summary>Maps offsets that each follow a record, so that a sink finds its own last offset plus one.</summary>
@@ -108,7 +108,7 @@ internal sealed class SinkHistories(AdminClient admin)
         offsets.ToDictionary(entry => entry.Key, entry => this[entry.Key].ToLogOffset(entry.Value));
 
     /// <exception cref="ConnectException">The sink would skip all records.</exception>
-    public long TargetOfSeek(SinkPartition partition, long offset)
+    public long ResolveSeekOffset(SinkPartition partition, long offset)
     {
         if (this[partition].LacksForkOf(offset))
         {
@@ -122,7 +122,7 @@ internal sealed class SinkHistories(AdminClient admin)
     }
 
     private bool HasNewEpoch(ConsumedRecord<byte[], byte[]> record) =>
-        !_epochs.TryGetValue(PartitionOf(record), out var epoch) || epoch != record.LeaderEpoch;
+        !_epochs.TryGetValue(GetPartition(record), out var epoch) || epoch != record.LeaderEpoch;
 
-    private static SinkPartition PartitionOf(ConsumedRecord<byte[], byte[]> record) => new(record.Topic, record.Partition);
+    private static SinkPartition GetPartition(ConsumedRecord<byte[], byte[]> record) => new(record.Topic, record.Partition);
 }

@@ -26,7 +26,7 @@ internal sealed class SinkPositions
     }
 
     /// <summary>Notes that a record was read that the sink has not taken yet.</summary>
-    public void Read(SinkPartition partition, long offset)
+    public void MarkRead(SinkPartition partition, long offset)
     {
         if (_positions.TryGetValue(partition, out var position) && position.Committed is null)
         {
@@ -36,7 +36,7 @@ internal sealed class SinkPositions
     }
 
     /// <summary>Notes that all records before an offset were given to the sink or skipped.</summary>
-    public void Put(SinkPartition partition, long next)
+    public void MarkDelivered(SinkPartition partition, long next)
     {
         if (_positions.TryGetValue(partition, out var position))
         {
@@ -44,7 +44,7 @@ internal sealed class SinkPositions
         }
     }
 
-    public void Committed(SinkPartition partition, long offset)
+    public void MarkCommitted(SinkPartition partition, long offset)
     {
         if (_positions.TryGetValue(partition, out var position))
         {
@@ -64,7 +64,7 @@ internal sealed class SinkPositions
     }
 
     /// <summary>For each partition with records that were put, the offset after the last one.</summary>
-    public Dictionary<SinkPartition, long> Next(IEnumerable<SinkPartition> partitions) =>
+    public Dictionary<SinkPartition, long> GetNextOffsets(IEnumerable<SinkPartition> partitions) =>
         partitions.Where(partition => _positions.GetValueOrDefault(partition)?.Next is not null)
             .ToDictionary(partition => partition, partition => _positions[partition].Next!.Value);
 

@@ -24,12 +24,12 @@ internal sealed class SinkRecords(
                 continue;
             }
 
-            var attempt = await errors.TryAsync<ConsumedRecord<byte[], byte[]>, SinkRecord>(
-                record, (consumedRecord, processing) => ConvertAsync(consumedRecord, processing, cancellation), cancellation);
+            var attempt = await errors.ProcessRecordAsync<ConsumedRecord<byte[], byte[]>, SinkRecord>(
+                record, (consumedRecord, processing) => ConvertAndTransformAsync(consumedRecord, processing, cancellation), cancellation);
             if (attempt.Failure is { } failure)
             {
                 var origin = new RecordOrigin(record.Topic, record.Partition, record.Offset);
-                errors.Log(failure, () => Describe(origin, record.Timestamp), origin);
+                errors.ReportSkippedRecord(failure, () => Describe(origin, record.Timestamp), origin);
                 if (deadLetters is not null)
                 {
                     await deadLetters.AddAsync(record, failure, cancellation);
@@ -42,7 +42,7 @@ internal sealed class SinkRecords(
                 deadLetters?.TrackOriginal(result, record);
             }
 
-            positions.Read(partition, record.Offset);
+            positions.MarkRead(partition, record.Offset);
             batch.Add(partition, record.Offset, attempt.Result);
         }
 
@@ -63,7 +63,7 @@ internal sealed class SinkRecords(
     }
 
     /// <returns>Null for a record that a transform has left out.</returns>
-    private async ValueTask<SinkRecord?> ConvertAsync(ConsumedRecord<byte[], byte[]> record, ProcessingContext processing, CancellationToken cancellation)
+    private async ValueTask<SinkRecord?> ConvertAndTransformAsync(ConsumedRecord<byte[], byte[]> record, ProcessingContext processing, CancellationToken cancellation)
     {
         processing.Set(ErrorStage.KeyConverter, converters.KeyClass);
         var key = await converters.Key.ReadAsync(record.Topic, record.Headers, record.Key, cancellation);

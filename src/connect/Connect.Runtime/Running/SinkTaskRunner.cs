@@ -22,24 +22,24 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
     private readonly SinkHistories _histories;
     private readonly SinkGaps _gaps;
     private readonly Consumer<byte[], byte[]> _consumer;
-    private readonly SinkConsumer _moves;
+    private readonly SinkConsumer _consumerControl;
     private readonly DeadLetters? _deadLetters;
     private readonly CallRetries _retries;
     private readonly SinkPositions _positions = new();
     private readonly SinkBatch _batch = new();
     private readonly SemaphoreSlim _mutex = new(1);
     private readonly ConcurrentDictionary<SinkPartition, long> _seeks = [];
-    private readonly Lock _waking = new();
-    private CancellationTokenSource? _waiting;
+    private readonly Lock _wakeLock = new();
+    private CancellationTokenSource? _readCancellation;
     private volatile bool _mustCommit;
 
     /// <summary>
     /// The error after which records given to the sink may not have been written. From then on nothing is committed, and the task ends.
     /// </summary>
-    private volatile Exception? _lost;
+    private volatile Exception? _writeFailure;
 
     /// <summary>Whether the plug-in overrides the flush before a commit, and so may buffer records.</summary>
-    private readonly bool _keepsRecords;
+    private readonly bool _buffersRecords;
     private long _committedAt;
 
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
@@ -49,10 +49,10 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         _config = connector.Config.Parse(Settings);
         _retries = new CallRetries(this, Errors, setup.Parts.Time);
         var (names, pattern) = RunnerSettings.ReadTopics(Settings);
-        var consumerOptions = ClientSettings.ConsumerOf(Settings, setup.Parts.WorkerSettings);
-        var producerOptions = ClientSettings.ProducerOf(Settings, setup.Parts.WorkerSettings);
-        var consumerClient = ClientOf(ClientSettings.ConsumerPrefix);
-        var producerClient = ClientOf(ClientSettings.ProducerPrefix);
+        var consumerOptions = ClientSettings.ReadConsumerOptions(Settings, setup.Parts.WorkerSettings);
+        var producerOptions = ClientSettings.ReadProducerOptions(Settings, setup.Parts.WorkerSettings);
+        var consumerClient = GetOrCreateClient(ClientSettings.ConsumerPrefix);
+        var producerClient = GetOrCreateClient(ClientSettings.ProducerPrefix);
         var converters = new RecordConverters(setup.Parts.Plugins, setup.Parts.Schemas, Settings, setup.Parts.WorkerSettings);
         var transforms = new TransformChain(setup.Parts.Plugins, Settings);
         // Create the objects that hold connections last, so that a wrong setting leaks none.
@@ -63,11 +63,11 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         _consumer = consumerClient.CreateConsumer<byte[], byte[]>(SinkGroup.Of(setup.Connector, Settings), consumerOptions with { OnSkipped = _gaps.Add });
         var callbacks = new RebalanceCallbacks
         {
-            Assigned = OpenAsync,
-            Revoked = partitions => CloseAsync(partitions, areLost: false),
-            Lost = partitions => CloseAsync(partitions, areLost: true)
+            Assigned = OpenPartitionsAsync,
+            Revoked = partitions => ClosePartitionsAsync(partitions, areLost: false),
+            Lost = partitions => ClosePartitionsAsync(partitions, areLost: true)
         };
-        _moves = new SinkConsumer(_consumer);
+        _consumerControl = new SinkConsumer(_consumer);
         if (pattern is null)
         {
             _consumer.Subscribe(names, callbacks);
@@ -78,7 +78,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         }
 
         _task = connector.CreateTask();
-        _keepsRecords = _task.GetType().GetMethod(nameof(SinkTask.FlushAsync))!.DeclaringType != typeof(SinkTask);
+        _buffersRecords = _task.GetType().GetMethod(nameof(SinkTask.FlushAsync))!.DeclaringType != typeof(SinkTask);
     }
 
     public bool SkipsBadRecords => Errors.IsTolerant;
@@ -87,24 +87,24 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
         _seeks[partition] = offset;
-        Wake();
+        InterruptRead();
     }
 
     public void RequestCommit()
     {
         _mustCommit = true;
-        Wake();
+        InterruptRead();
     }
 
     public async ValueTask RejectAsync(SinkRecord record, Exception cause, CancellationToken cancellation)
     {
         var failure = new RecordFailure(ErrorStage.Put, JavaNames.SinkTask, cause);
         Errors.ThrowIfNotTolerated(failure);
-        var origin = _histories.InLog(record.Origin);
-        Errors.Log(failure, () => SinkRecords.Describe(origin, record.Timestamp), origin);
+        var origin = _histories.ToLogOrigin(record.Origin);
+        Errors.ReportSkippedRecord(failure, () => SinkRecords.Describe(origin, record.Timestamp), origin);
         if (_deadLetters is not null)
         {
-            var original = _deadLetters.OriginalOf(record);
+            var original = _deadLetters.GetOriginal(record);
             try
             {
                 await _deadLetters.AddAsync(original, failure, cancellation);
@@ -115,7 +115,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
             catch (Exception e)
             {
                 // Remember the failure, in case the plug-in swallows the exception.
-                _lost = e;
+                _writeFailure = e;
                 throw;
             }
         }
@@ -124,11 +124,11 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
     public override async ValueTask DisposeAsync()
     {
         // Leaving the group also commits and closes the partitions.
-        await EndAsync("leave its group", () => _consumer.DisposeAsync().AsTask().WaitAsync(Abandoned));
-        await EndAsync("end its plug-in", () => CallAsync(_task.DisposeAsync));
+        await RunShutdownStepAsync("leave its group", () => _consumer.DisposeAsync().AsTask().WaitAsync(Abandoned));
+        await RunShutdownStepAsync("end its plug-in", () => CallPluginAsync(_task.DisposeAsync));
         if (_deadLetters is not null)
         {
-            await EndAsync("close its producer", () => _deadLetters.DisposeAsync().AsTask().WaitAsync(Abandoned));
+            await RunShutdownStepAsync("close its producer", () => _deadLetters.DisposeAsync().AsTask().WaitAsync(Abandoned));
         }
 
         _records.Dispose();
@@ -137,17 +137,17 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
 
     protected override async Task WorkAsync(Action started, CancellationToken stopping)
     {
-        await CallAsync(() => new ValueTask(_task.StartAsync(this, _config, stopping)));
+        await CallPluginAsync(() => new ValueTask(_task.StartAsync(this, _config, stopping)));
         started();
         _committedAt = Setup.Parts.Time.GetTimestamp();
         while (!stopping.IsCancellationRequested)
         {
-            var records = await ReadAsync(stopping);
+            var records = await ReadBatchAsync(stopping);
             Memory.Overdraw(records.Sum(record => RecordMemory.Of(record.Key, record.Value)));
             await _mutex.WaitAsync(stopping);
             try
             {
-                if (_lost is { } writeFailure)
+                if (_writeFailure is { } writeFailure)
                 {
                     throw new ConnectException($"The task could not write what it had kept: {writeFailure.Message}", writeFailure);
                 }
@@ -161,19 +161,19 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
 
                 if (!Gate.IsClosed && !stopping.IsCancellationRequested)
                 {
-                    await PutAsync();
+                    await PutBatchAsync();
                 }
 
-                Move();
+                ApplyRequestedSeeks();
                 if (_mustCommit || Setup.Parts.Time.GetElapsedTime(_committedAt) >= FlushInterval)
                 {
-                    await CommitAsync(_positions.Partitions);
+                    await FlushAndCommitAsync(_positions.Partitions);
                     // After the commit, so that a slow flush is not due again at once.
                     _committedAt = Setup.Parts.Time.GetTimestamp();
-                    Move();
+                    ApplyRequestedSeeks();
                 }
 
-                _moves.Hold(Gate.IsClosed || _retries.IsFailing);
+                _consumerControl.SetPaused(Gate.IsClosed || _retries.IsFailing);
                 if (!Gate.IsClosed && !_retries.IsFailing)
                 {
                     Memory.Shrink(Memory.Bytes);
@@ -189,17 +189,17 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
     /// <summary>Commits when a pause starts, so that no records stay buffered or uncommitted during it.</summary>
     protected override void PauseChanged() => RequestCommit();
 
-    private static SinkPartition Of(TopicPartition partition) => new(partition.Topic, partition.Partition);
+    private static SinkPartition ToSinkPartition(TopicPartition partition) => new(partition.Topic, partition.Partition);
 
-    private static TopicPartition Of(SinkPartition partition) => new(partition.Topic, partition.Partition);
+    private static TopicPartition ToTopicPartition(SinkPartition partition) => new(partition.Topic, partition.Partition);
 
     /// <summary>The next records; empty if the wait was cut short for other work.</summary>
-    private async Task<IReadOnlyList<ConsumedRecord<byte[], byte[]>>> ReadAsync(CancellationToken stopping)
+    private async Task<IReadOnlyList<ConsumedRecord<byte[], byte[]>>> ReadBatchAsync(CancellationToken stopping)
     {
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-        lock (_waking)
+        lock (_wakeLock)
         {
-            _waiting = waiting;
+            _readCancellation = waiting;
         }
 
         try
@@ -231,9 +231,9 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         }
         finally
         {
-            lock (_waking)
+            lock (_wakeLock)
             {
-                _waiting = null;
+                _readCancellation = null;
             }
         }
     }
@@ -245,7 +245,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
             return TimeSpan.Zero;
         }
 
-        return _retries.IsFailing ? _retries.RestOfPause(CallInterval) : CallInterval;
+        return _retries.IsFailing ? _retries.GetRemainingPause(CallInterval) : CallInterval;
     }
 
     /// <returns>The records that may be delivered. The others are read again.</returns>
@@ -260,11 +260,11 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
 
         foreach (var (partition, offset) in rewinds)
         {
-            _moves.Seek(Of(partition), offset);
+            _consumerControl.Seek(ToTopicPartition(partition), offset);
             _positions.Truncate(partition, offset);
         }
 
-        return [.. records.Where(record => !rewinds.ContainsKey(Of(record.TopicPartition)))];
+        return [.. records.Where(record => !rewinds.ContainsKey(ToSinkPartition(record.TopicPartition)))];
     }
 
     private async Task OpenHistoriesAsync(List<SinkPartition> partitions)
@@ -284,26 +284,26 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         }
     }
 
-    private void Wake()
+    private void InterruptRead()
     {
-        lock (_waking)
+        lock (_wakeLock)
         {
-            _waiting?.Cancel();
+            _readCancellation?.Cancel();
         }
     }
 
-    private async Task PutAsync()
+    private async Task PutBatchAsync()
     {
         var time = Setup.Parts.Time;
         if (_positions.Partitions.Count == 0)
         {
             // Another task has the partitions now, so this one no longer reports their failures.
-            _retries.Succeeded();
+            _retries.ResetFailures();
             SetFailure(FailureTracker.Commits, null);
             return;
         }
 
-        if (_retries.RestOfPause(CallInterval) > TimeSpan.Zero)
+        if (_retries.GetRemainingPause(CallInterval) > TimeSpan.Zero)
         {
             return;
         }
@@ -311,7 +311,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         try
         {
             var startedAt = time.GetTimestamp();
-            await WatchAsync(CallAsync(() => _task.PutAsync([.. _batch.Records], Abandoned)));
+            await WatchPluginCallAsync(CallPluginAsync(() => _task.PutAsync([.. _batch.Records], Abandoned)));
             if (_batch.Records.Count > 0)
             {
                 ConnectMetrics.RecordPut(Setup, _batch.Records.Count, time.GetElapsedTime(startedAt));
@@ -319,20 +319,20 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
 
             foreach (var (partition, next) in _batch.Next)
             {
-                _positions.Put(partition, next);
+                _positions.MarkDelivered(partition, next);
             }
 
             _batch.Clear();
-            _retries.Succeeded();
+            _retries.ResetFailures();
         }
         catch (RetriableException e)
         {
             // Retry later with the consumer paused: this task stays in its group, and the other tasks continue.
-            if (!_retries.TryAgain(e))
+            if (!_retries.TryScheduleRetry(e))
             {
-                if (_keepsRecords)
+                if (_buffersRecords)
                 {
-                    _lost = e;
+                    _writeFailure = e;
                 }
 
                 throw;
@@ -340,49 +340,49 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
 
             PutsAgain(Logger, $"{Setup.Connector}-{Setup.Index}", _batch.Records.Count, _retries.Pause, e.Message);
         }
-        catch (Exception e) when (_keepsRecords)
+        catch (Exception e) when (_buffersRecords)
         {
             // The plug-in may have been writing records buffered in earlier calls, and may have dropped them.
-            _lost = e;
+            _writeFailure = e;
             throw;
         }
         finally
         {
-            OnPartialPut();
+            AdvancePastWrittenRecords();
         }
     }
 
     /// <summary>Lets the next commit cover what a failed put has written, so that a restart does not write it again.</summary>
-    private void OnPartialPut()
+    private void AdvancePastWrittenRecords()
     {
         // A call that was abandoned may still be running.
         if (_task is BatchSinkTask sink && !Abandoned.IsCancellationRequested)
         {
-            foreach (var (partition, next) in _batch.NextAfter(sink.IsDone, _histories))
+            foreach (var (partition, next) in _batch.FindResumeOffsets(sink.IsDone, _histories))
             {
-                _positions.Put(partition, next);
+                _positions.MarkDelivered(partition, next);
             }
         }
     }
 
     /// <summary>Waits for a call of the plug-in, and shows in the task's status when it hangs.</summary>
-    private async Task WatchAsync(Task call)
+    private async Task WatchPluginCallAsync(Task call)
     {
         using var watch = WatchForStall(FailureTracker.Hangs, "The sink has waited for its other system for a minute or more.");
         await call;
     }
 
     /// <summary>Carries out the seeks that the plug-in has requested.</summary>
-    private void Move()
+    private void ApplyRequestedSeeks()
     {
         var assignment = _consumer.Assignment;
         foreach (var (partition, _) in _seeks)
         {
-            if (_seeks.TryRemove(partition, out var requestedOffset) && assignment.Contains(Of(partition)))
+            if (_seeks.TryRemove(partition, out var requestedOffset) && assignment.Contains(ToTopicPartition(partition)))
             {
-                var offset = _histories.TargetOfSeek(partition, requestedOffset);
+                var offset = _histories.ResolveSeekOffset(partition, requestedOffset);
                 SeekTo(partition, offset);
-                _positions.Put(partition, offset);
+                _positions.MarkDelivered(partition, offset);
             }
         }
     }
@@ -390,14 +390,14 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
     private void SeekTo(SinkPartition partition, long offset)
     {
         _batch.Remove([partition]);
-        _moves.Seek(Of(partition), offset);
+        _consumerControl.Seek(ToTopicPartition(partition), offset);
     }
 
-    private async Task CommitAsync(IReadOnlyCollection<SinkPartition> partitions)
+    private async Task FlushAndCommitAsync(IReadOnlyCollection<SinkPartition> partitions)
     {
         _mustCommit = false;
-        var nextOffsets = _positions.Next(partitions);
-        if (nextOffsets.Count == 0 || _lost is not null)
+        var nextOffsets = _positions.GetNextOffsets(partitions);
+        if (nextOffsets.Count == 0 || _writeFailure is not null)
         {
             return;
         }
@@ -405,8 +405,8 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         IReadOnlyDictionary<SinkPartition, long> flushedOffsets;
         try
         {
-            var flushing = CallAsync(() => _task.BeforeCommitAsync(_histories.ToSinkOffsets(nextOffsets), Abandoned));
-            await WatchAsync(flushing);
+            var flushing = CallPluginAsync(() => _task.BeforeCommitAsync(_histories.ToSinkOffsets(nextOffsets), Abandoned));
+            await WatchPluginCallAsync(flushing);
             flushedOffsets = _histories.ToLogOffsets(await flushing);
             if (_deadLetters is not null)
             {
@@ -431,12 +431,12 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         {
             // The plug-in may have dropped what it could not write. If it were asked again while the failed task leaves its group, it
             // would agree to a commit.
-            _lost = e;
+            _writeFailure = e;
             throw;
         }
 
         var offsets = flushedOffsets.Where(pair => nextOffsets.ContainsKey(pair.Key) && _positions.MayCommit(pair.Key, pair.Value))
-            .ToDictionary(pair => Of(pair.Key), pair => new CommittedOffset(pair.Value));
+            .ToDictionary(pair => ToTopicPartition(pair.Key), pair => new CommittedOffset(pair.Value));
         if (offsets.Count > 0)
         {
             await CommitGroupOffsetsAsync(offsets);
@@ -452,7 +452,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
             ReportCommit(Setup.Parts.Time.GetElapsedTime(startedAt));
             foreach (var (partition, offset) in offsets)
             {
-                _positions.Committed(Of(partition), offset.Offset);
+                _positions.MarkCommitted(ToSinkPartition(partition), offset.Offset);
             }
         }
         catch (ClientException e) when (e.IsRetriable || e is CommitFailedException)
@@ -462,17 +462,17 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         }
     }
 
-    private async Task OpenAsync(IReadOnlyCollection<TopicPartition> partitions)
+    private async Task OpenPartitionsAsync(IReadOnlyCollection<TopicPartition> partitions)
     {
         await _mutex.WaitAsync(Abandoned);
         try
         {
-            List<SinkPartition> opened = [.. partitions.Select(Of)];
+            List<SinkPartition> opened = [.. partitions.Select(ToSinkPartition)];
             await OpenHistoriesAsync(opened);
             _positions.Open(opened);
-            await WatchAsync(CallAsync(() => _task.OpenAsync(opened, Abandoned)));
-            _moves.Adopt(partitions);
-            Move();
+            await WatchPluginCallAsync(CallPluginAsync(() => _task.OpenAsync(opened, Abandoned)));
+            _consumerControl.ApplyPauseState(partitions);
+            ApplyRequestedSeeks();
         }
         finally
         {
@@ -480,19 +480,19 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         }
     }
 
-    private async Task CloseAsync(IReadOnlyCollection<TopicPartition> partitions, bool areLost)
+    private async Task ClosePartitionsAsync(IReadOnlyCollection<TopicPartition> partitions, bool areLost)
     {
         await _mutex.WaitAsync(Abandoned);
         try
         {
-            List<SinkPartition> closed = [.. partitions.Select(Of).Where(_positions.Partitions.Contains)];
+            List<SinkPartition> closed = [.. partitions.Select(ToSinkPartition).Where(_positions.Partitions.Contains)];
             _batch.Remove(closed);
             if (!areLost)
             {
-                await EndAsync("commit its offsets", () => CommitAsync(closed));
+                await RunShutdownStepAsync("commit its offsets", () => FlushAndCommitAsync(closed));
             }
 
-            await EndAsync("close its partitions", () => CallAsync(() => _task.CloseAsync(closed, areLost, Abandoned)));
+            await RunShutdownStepAsync("close its partitions", () => CallPluginAsync(() => _task.CloseAsync(closed, areLost, Abandoned)));
             _positions.Close(closed);
         }
         finally

@@ -28,8 +28,8 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         _topics = new TopicCreation(setup.Parts.Client.Admin, Settings, setup.Parts.WorkerSettings);
         _retries = new CallRetries(this, Errors, setup.Parts.Time);
         Offsets = new ConnectorOffsets(setup.Parts, Settings);
-        var client = ClientOf(ClientSettings.ProducerPrefix);
-        var configuredOptions = ClientSettings.ProducerOf(Settings, setup.Parts.WorkerSettings);
+        var client = GetOrCreateClient(ClientSettings.ProducerPrefix);
+        var configuredOptions = ClientSettings.ReadProducerOptions(Settings, setup.Parts.WorkerSettings);
         Producer = client.CreateProducer(options(configuredOptions));
         Plugin = connector.CreateTask();
     }
@@ -58,18 +58,18 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
 
     public override async ValueTask DisposeAsync()
     {
-        await EndAsync("end its plug-in", () => CallAsync(Plugin.DisposeAsync));
-        await EndAsync("close its producer", () => Producer.DisposeAsync().AsTask().WaitAsync(Abandoned));
+        await RunShutdownStepAsync("end its plug-in", () => CallPluginAsync(Plugin.DisposeAsync));
+        await RunShutdownStepAsync("close its producer", () => Producer.DisposeAsync().AsTask().WaitAsync(Abandoned));
         await Offsets.DisposeAsync();
         _transforms.Dispose();
         _converters.Dispose();
         await base.DisposeAsync();
     }
 
-    protected Task StartPluginAsync(CancellationToken ending) => CallAsync(() => new ValueTask(Plugin.StartAsync(this, _config, ending)));
+    protected Task StartPluginAsync(CancellationToken ending) => CallPluginAsync(() => new ValueTask(Plugin.StartAsync(this, _config, ending)));
 
     /// <summary>Completes when the source is not paused.</summary>
-    protected async Task RestAsync(CancellationToken ending)
+    protected async Task WaitWhilePausedAsync(CancellationToken ending)
     {
         while (Gate.IsClosed)
         {
@@ -83,7 +83,7 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
     protected async Task<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken ending)
     {
         _usedTopic = null;
-        var remainingPause = _retries.RestOfPause(max: CheckInterval);
+        var remainingPause = _retries.GetRemainingPause(max: CheckInterval);
         if (remainingPause > TimeSpan.Zero)
         {
             await Task.Delay(remainingPause, Setup.Parts.Time, ending);
@@ -93,8 +93,8 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         try
         {
             var startedAt = Setup.Parts.Time.GetTimestamp();
-            var records = await CallAsync(() => Plugin.PollAsync(ending)) ?? [];
-            _retries.Succeeded();
+            var records = await CallPluginAsync(() => Plugin.PollAsync(ending)) ?? [];
+            _retries.ResetFailures();
             var count = records.Count(record => !record.IsOffsetAlone);
             if (count > 0)
             {
@@ -107,7 +107,7 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         }
         catch (RetriableException e)
         {
-            if (!_retries.TryAgain(e))
+            if (!_retries.TryScheduleRetry(e))
             {
                 throw;
             }
@@ -126,10 +126,10 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
             return null;
         }
 
-        var attempt = await Errors.TryAsync<SourceRecord, OutgoingRecord>(record, ConvertAsync, cancellation);
+        var attempt = await Errors.ProcessRecordAsync<SourceRecord, OutgoingRecord>(record, TransformAndConvertAsync, cancellation);
         if (attempt.Failure is { } failure)
         {
-            Errors.Log(failure, () => Describe(record));
+            Errors.ReportSkippedRecord(failure, () => Describe(record));
         }
 
         if (attempt.Result is not { } outgoing)
@@ -152,7 +152,7 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
     {
         if (TakeArrived() is { Count: > 0 } arrived)
         {
-            await CallAsync(() => Plugin.ArrivedAsync(arrived, Abandoned));
+            await CallPluginAsync(() => Plugin.ArrivedAsync(arrived, Abandoned));
         }
     }
 
@@ -160,10 +160,10 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
     protected abstract IReadOnlyList<SourceRecord> TakeArrived();
 
     protected static string Describe(SourceRecord record) =>
-        $"topic='{record.Topic}', sourcePartition={SourceMap.TextOf(record.SourcePartition)}, sourceOffset={SourceMap.TextOf(record.SourceOffset)}";
+        $"topic='{record.Topic}', sourcePartition={SourceMap.ToCanonicalText(record.SourcePartition)}, sourceOffset={SourceMap.ToCanonicalText(record.SourceOffset)}";
 
     /// <returns>Null for a record that a transform has left out.</returns>
-    private async ValueTask<OutgoingRecord?> ConvertAsync(SourceRecord source, ProcessingContext processing)
+    private async ValueTask<OutgoingRecord?> TransformAndConvertAsync(SourceRecord source, ProcessingContext processing)
     {
         if (_transforms.Apply(source, processing) is not { } record)
         {

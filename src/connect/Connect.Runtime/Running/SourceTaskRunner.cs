@@ -16,7 +16,7 @@ internal sealed partial class SourceTaskRunner : SourceRunner
     public SourceTaskRunner(TaskSetup setup, SourceConnector connector)
         : base(setup, connector, options => options)
     {
-        _sent = new SentRecords(MayPassOver, Memory) { WatchDelivery = WatchWrite };
+        _sent = new SentRecords(TrySkipFailedRecord, Memory) { WatchDelivery = WatchWrite };
     }
 
     public override async ValueTask DisposeAsync()
@@ -30,11 +30,11 @@ internal sealed partial class SourceTaskRunner : SourceRunner
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(stopping, _failing.Token);
         await StartPluginAsync(ending.Token);
         started();
-        var deliveryTracking = FollowAsync();
-        var storing = StoreRegularlyAsync(ending.Token);
+        var deliveryTracking = TrackDeliveriesAsync();
+        var storing = StoreOffsetsPeriodicallyAsync(ending.Token);
         try
         {
-            await ReadAsync(ending.Token);
+            await RunPollLoopAsync(ending.Token);
         }
         catch (OperationCanceledException) when (ending.IsCancellationRequested)
         {
@@ -42,13 +42,13 @@ internal sealed partial class SourceTaskRunner : SourceRunner
         }
         finally
         {
-            BeginToEnd();
+            StartShutdownTimer();
             await ending.CancelAsync();
             await storing;
             _sent.Complete();
-            await EndAsync("wait for all of its records", () => deliveryTracking.WaitAsync(Abandoned));
-            await EndAsync("tell its plug-in what has arrived", ReportArrivedAsync);
-            await EndAsync("store its offsets", () => StoreAsync(Abandoned));
+            await RunShutdownStepAsync("wait for all of its records", () => deliveryTracking.WaitAsync(Abandoned));
+            await RunShutdownStepAsync("tell its plug-in what has arrived", ReportArrivedAsync);
+            await RunShutdownStepAsync("store its offsets", () => StoreOffsetsAsync(Abandoned));
         }
 
         if (_failure is not null)
@@ -59,25 +59,25 @@ internal sealed partial class SourceTaskRunner : SourceRunner
 
     protected override IReadOnlyList<SourceRecord> TakeArrived() => _sent.TakeArrived();
 
-    private async Task ReadAsync(CancellationToken ending)
+    private async Task RunPollLoopAsync(CancellationToken ending)
     {
         // Send all polled records, even if the task is stopped meanwhile: not every source can deliver them again.
         using var sending = CancellationTokenSource.CreateLinkedTokenSource(Abandoned, _failing.Token);
         while (true)
         {
-            await RestAsync(ending);
+            await WaitWhilePausedAsync(ending);
             ending.ThrowIfCancellationRequested();
             await ReportArrivedAsync();
             var records = await PollAsync(ending);
             using var watch = WatchBatch(records.Count);
             foreach (var record in records)
             {
-                await SendAsync(record, sending.Token);
+                await SendRecordAsync(record, sending.Token);
             }
         }
     }
 
-    private async ValueTask SendAsync(SourceRecord record, CancellationToken cancellation)
+    private async ValueTask SendRecordAsync(SourceRecord record, CancellationToken cancellation)
     {
         var outgoing = await PrepareAsync(record, cancellation);
         await _sent.WaitForCapacityAsync(cancellation);
@@ -105,38 +105,38 @@ internal sealed partial class SourceTaskRunner : SourceRunner
     }
 
     /// <summary>Decides whether to skip a record that the cluster did not accept. Otherwise the task fails.</summary>
-    private bool MayPassOver(SourceRecord record, Exception cause)
+    private bool TrySkipFailedRecord(SourceRecord record, Exception cause)
     {
         var failure = new RecordFailure(ErrorStage.Produce, JavaNames.Of(cause), cause);
         if (Errors.Tolerates(failure))
         {
-            Errors.Log(failure, () => Describe(record));
+            Errors.ReportSkippedRecord(failure, () => Describe(record));
             return true;
         }
 
-        Fail(cause);
+        FailTask(cause);
         return false;
     }
 
-    private void Fail(Exception cause)
+    private void FailTask(Exception cause)
     {
         _failure ??= cause;
         _failing.Cancel();
     }
 
-    private async Task FollowAsync()
+    private async Task TrackDeliveriesAsync()
     {
         try
         {
-            await ServiceThreads.Run(_sent.FollowAsync);
+            await ServiceThreads.Run(_sent.TrackDeliveriesAsync);
         }
         catch (Exception e)
         {
-            Fail(e);
+            FailTask(e);
         }
     }
 
-    private async Task StoreRegularlyAsync(CancellationToken ending)
+    private async Task StoreOffsetsPeriodicallyAsync(CancellationToken ending)
     {
         while (true)
         {
@@ -148,7 +148,7 @@ internal sealed partial class SourceTaskRunner : SourceRunner
 
             try
             {
-                await StoreAsync(ending);
+                await StoreOffsetsAsync(ending);
             }
             catch (ClientException e)
             {
@@ -160,12 +160,12 @@ internal sealed partial class SourceTaskRunner : SourceRunner
             }
             catch (Exception e)
             {
-                Fail(e);
+                FailTask(e);
             }
         }
     }
 
-    private async Task StoreAsync(CancellationToken cancellation)
+    private async Task StoreOffsetsAsync(CancellationToken cancellation)
     {
         var (offsets, offsetOnlyRecords) = _sent.TakeOffsets();
         if (offsets.Count == 0)
@@ -179,7 +179,7 @@ internal sealed partial class SourceTaskRunner : SourceRunner
             var offsetsByPartition = offsets.Values.Select(
                 record => KeyValuePair.Create(record.SourcePartition, (IReadOnlyDictionary<string, object?>?)record.SourceOffset));
             await Offsets.WriteAsync(Setup.Connector, [.. offsetsByPartition], cancellation);
-            _sent.Arrive(offsetOnlyRecords);
+            _sent.MarkArrived(offsetOnlyRecords);
             ReportCommit(Setup.Parts.Time.GetElapsedTime(startedAt));
         }
         catch

@@ -8,8 +8,8 @@ namespace Milena.Connect.Runtime;
 internal sealed class SourceTransactions : ISourceTransactions
 {
     private readonly Lock _lock = new();
-    private readonly Dictionary<SourceRecord, End> _ofRecords = new(ReferenceEqualityComparer.Instance);
-    private End _ofBatch;
+    private readonly Dictionary<SourceRecord, End> _requestsByRecord = new(ReferenceEqualityComparer.Instance);
+    private End _batchRequest;
 
     public enum End
     {
@@ -18,20 +18,20 @@ internal sealed class SourceTransactions : ISourceTransactions
         Abort,
     }
 
-    public void Commit() => Set(End.Commit);
+    public void Commit() => RequestAfterBatch(End.Commit);
 
-    public void Commit(SourceRecord last) => Set(last, End.Commit);
+    public void Commit(SourceRecord last) => RequestAfterRecord(last, End.Commit);
 
-    public void Abort() => Set(End.Abort);
+    public void Abort() => RequestAfterBatch(End.Abort);
 
-    public void Abort(SourceRecord last) => Set(last, End.Abort);
+    public void Abort(SourceRecord last) => RequestAfterRecord(last, End.Abort);
 
     /// <summary>What is to be done after a record.</summary>
     public End Take(SourceRecord record)
     {
         lock (_lock)
         {
-            return _ofRecords.Remove(record, out var end) ? end : End.None;
+            return _requestsByRecord.Remove(record, out var end) ? end : End.None;
         }
     }
 
@@ -40,32 +40,32 @@ internal sealed class SourceTransactions : ISourceTransactions
     {
         lock (_lock)
         {
-            var end = _ofBatch;
-            _ofBatch = End.None;
+            var end = _batchRequest;
+            _batchRequest = End.None;
             return end;
         }
     }
 
-    private void Set(End end)
+    private void RequestAfterBatch(End end)
     {
         lock (_lock)
         {
             // An abort is final: a later commit does not undo it.
-            if (_ofBatch != End.Abort)
+            if (_batchRequest != End.Abort)
             {
-                _ofBatch = end;
+                _batchRequest = end;
             }
         }
     }
 
-    private void Set(SourceRecord last, End end)
+    private void RequestAfterRecord(SourceRecord last, End end)
     {
         ArgumentNullException.ThrowIfNull(last);
         lock (_lock)
         {
-            if (_ofRecords.GetValueOrDefault(last) != End.Abort)
+            if (_requestsByRecord.GetValueOrDefault(last) != End.Abort)
             {
-                _ofRecords[last] = end;
+                _requestsByRecord[last] = end;
             }
         }
     }

@@ -15,7 +15,7 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
 
     private readonly CancellationTokenSource _abandoning = new();
     private readonly List<MilenaClient> _clients = [];
-    private readonly TimeSpan _grace;
+    private readonly TimeSpan _shutdownTimeout;
     private CancellationTokenRegistration _clientClosing;
 
     protected TaskRunner(TaskSetup setup, Connector connector)
@@ -26,9 +26,9 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
         // Tasks start from their stored settings, even if their connector has failed. The connector shows the warning.
         _ = setup.Parts.Folders?.CheckStart(connector, Settings);
         var job = new JobId(setup.Connector, setup.Index);
-        Logger = setup.Parts.Secrets.Guard(job, setup.Parts.Logs.CreateLogger($"Milena.Connect.{job}"));
-        _grace = WorkerTimes.GraceOf(setup.Parts.WorkerSettings);
-        FlushInterval = WorkerTimes.FlushIntervalOf(setup.Parts.WorkerSettings);
+        Logger = setup.Parts.Secrets.CreateRedactingLogger(job, setup.Parts.Logs.CreateLogger($"Milena.Connect.{job}"));
+        _shutdownTimeout = WorkerTimes.ReadShutdownTimeout(setup.Parts.WorkerSettings);
+        FlushInterval = WorkerTimes.ReadFlushInterval(setup.Parts.WorkerSettings);
         Abandoned = _abandoning.Token;
         Drops = new DropLog(job, setup.Parts, Logger);
         Errors = new ErrorPolicy(this);
@@ -86,7 +86,7 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
 
     public async Task RunAsync(Action started, CancellationToken stopping)
     {
-        await using var _ = stopping.Register(BeginToEnd);
+        await using var _ = stopping.Register(StartShutdownTimer);
 
         // Without the worker's client the task can commit nothing, so its plug-in gets no time to stop.
         _clientClosing = Setup.Parts.Client.Cluster.Closing.Register(() => _abandoning.CancelAsync());
@@ -97,7 +97,7 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
         finally
         {
             Memory.Dispose();
-            BeginToEnd();
+            StartShutdownTimer();
         }
     }
 
@@ -105,7 +105,7 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
     {
         foreach (var client in _clients)
         {
-            await EndAsync("close its connections", () => client.DisposeAsync().AsTask());
+            await RunShutdownStepAsync("close its connections", () => client.DisposeAsync().AsTask());
         }
 
         // Unregister first: the plug-in may throw, and the worker's token would then keep this runner alive.
@@ -124,11 +124,11 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
     }
 
     /// <summary>The worker's client, or one that ends with this task if the settings need other options. It connects when it is used.</summary>
-    /// <inheritdoc cref="ClientSettings.ClientOf" path="/param[@name='prefix']|/exception"/>
-    protected MilenaClient ClientOf(string prefix)
+    /// <inheritdoc cref="ClientSettings.ReadClientOptions" path="/param[@name='prefix']|/exception"/>
+    protected MilenaClient GetOrCreateClient(string prefix)
     {
         var workerClient = Setup.Parts.Client;
-        var options = ClientSettings.ClientOf(prefix, Settings, Setup.Parts.WorkerSettings, workerClient.Options);
+        var options = ClientSettings.ReadClientOptions(prefix, Settings, Setup.Parts.WorkerSettings, workerClient.Options);
         if (options == workerClient.Options)
         {
             return workerClient;
@@ -169,16 +169,16 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
     }
 
     /// <summary>Starts the plug-in's time limit for stopping.</summary>
-    protected void BeginToEnd() => _abandoning.CancelAfter(_grace);
+    protected void StartShutdownTimer() => _abandoning.CancelAfter(_shutdownTimeout);
 
     /// <summary>Calls the plug-in on a thread that it may block. A call that never returns does not keep the task from stopping.</summary>
-    protected Task CallAsync(Func<ValueTask> call) => ServiceThreads.Run(() => call().AsTask()).WaitAsync(Abandoned);
+    protected Task CallPluginAsync(Func<ValueTask> call) => ServiceThreads.Run(() => call().AsTask()).WaitAsync(Abandoned);
 
-    /// <inheritdoc cref="CallAsync(Func{ValueTask})"/>
-    protected Task<T> CallAsync<T>(Func<ValueTask<T>> call) => ServiceThreads.Run(() => call().AsTask()).WaitAsync(Abandoned);
+    /// <inheritdoc cref="CallPluginAsync(Func{ValueTask})"/>
+    protected Task<T> CallPluginAsync<T>(Func<ValueTask<T>> call) => ServiceThreads.Run(() => call().AsTask()).WaitAsync(Abandoned);
 
     /// <summary>Runs one step of a task's shutdown. A failure is only logged, so that the remaining steps still run.</summary>
-    protected async Task EndAsync(string what, Func<Task> work)
+    protected async Task RunShutdownStepAsync(string what, Func<Task> work)
     {
         try
         {

@@ -26,7 +26,7 @@ internal sealed class TopicCreation
 
     private readonly AdminClient _admin;
     private readonly List<Group> _groups = [];
-    private readonly HashSet<string> _known = [];
+    private readonly HashSet<string> _existingTopics = [];
 
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
     public TopicCreation(AdminClient admin, IReadOnlyDictionary<string, string?> settings, IReadOnlyDictionary<string, string?> worker)
@@ -40,8 +40,8 @@ internal sealed class TopicCreation
         }
 
         // As in Kafka, the default group must have both settings, and the other groups inherit them.
-        var partitions = Number(creationSettings, DefaultGroup, Partitions);
-        var replicas = Number(creationSettings, DefaultGroup, Replicas);
+        var partitions = ReadCount(creationSettings, DefaultGroup, Partitions);
+        var replicas = ReadCount(creationSettings, DefaultGroup, Replicas);
         if (partitions is null || replicas is null)
         {
             var missingKey = partitions is null ? Partitions : Replicas;
@@ -54,15 +54,15 @@ internal sealed class TopicCreation
             var group = creationSettings.Under($"{name}.");
             var configs = group.Where(pair => pair.Key is not (Partitions or Replicas or Include or Exclude) && pair.Value is not null)
                 .ToDictionary(pair => pair.Key, pair => pair.Value!);
-            var include = name == DefaultGroup ? [new Regex("")] : Patterns(group, name, Include);
+            var include = name == DefaultGroup ? [new Regex("")] : ReadPatterns(group, name, Include);
             if (include.Count == 0)
             {
                 throw new ConfigException($"The required setting \"{Prefix}{name}.{Include}\" is missing.");
             }
 
-            var exclude = Patterns(group, name, Exclude);
-            var groupPartitions = Number(creationSettings, name, Partitions) ?? partitions.Value;
-            var groupReplicas = Number(creationSettings, name, Replicas) ?? replicas.Value;
+            var exclude = ReadPatterns(group, name, Exclude);
+            var groupPartitions = ReadCount(creationSettings, name, Partitions) ?? partitions.Value;
+            var groupReplicas = ReadCount(creationSettings, name, Replicas) ?? replicas.Value;
             _groups.Add(new Group(include, exclude, groupPartitions, groupReplicas, configs));
         }
     }
@@ -77,15 +77,15 @@ internal sealed class TopicCreation
     /// <exception cref="ClientException">It cannot be created.</exception>
     public ValueTask EnsureAsync(string topic, CancellationToken cancellation)
     {
-        if (_groups.Count == 0 || _known.Contains(topic))
+        if (_groups.Count == 0 || _existingTopics.Contains(topic))
         {
             return ValueTask.CompletedTask;
         }
 
-        return new ValueTask(CreateAsync(topic, cancellation));
+        return new ValueTask(CreateTopicIfMissingAsync(topic, cancellation));
     }
 
-    private static int? Number(Dictionary<string, string?> settings, string group, string name)
+    private static int? ReadCount(Dictionary<string, string?> settings, string group, string name)
     {
         if (settings.GetValueOrDefault($"{group}.{name}") is not { } text)
         {
@@ -101,7 +101,7 @@ internal sealed class TopicCreation
         throw new ConfigException($"{Prefix}{group}.{name}", text, "Write a number of at least 1, or -1 for the brokers' default");
     }
 
-    private static List<Regex> Patterns(Dictionary<string, string?> group, string name, string setting)
+    private static List<Regex> ReadPatterns(Dictionary<string, string?> group, string name, string setting)
     {
         try
         {
@@ -113,7 +113,7 @@ internal sealed class TopicCreation
         }
     }
 
-    private async Task CreateAsync(string topic, CancellationToken cancellation)
+    private async Task CreateTopicIfMissingAsync(string topic, CancellationToken cancellation)
     {
         try
         {
@@ -134,7 +134,7 @@ internal sealed class TopicCreation
             }
         }
 
-        _known.Add(topic);
+        _existingTopics.Add(topic);
     }
 
     private sealed record Group(List<Regex> Include, List<Regex> Exclude, int Partitions, int Replicas, Dictionary<string, string> Configs)

@@ -20,7 +20,7 @@ internal sealed class TransformChain : IDisposable
             var stepSettings = settings.Under(prefix);
             var transform = CreateTransform(plugins, settings, name);
             var className = stepSettings[Type]!;
-            var predicateAlias = PredicateOf(settings, name);
+            var predicateAlias = FindPredicateAlias(settings, name);
             var predicate = predicateAlias is null ? null : CreatePredicate(plugins, settings, predicateAlias);
             var negateText = stepSettings.GetValueOrDefault(Negate) ?? "false";
             if (!bool.TryParse(negateText, out var isNegated))
@@ -65,7 +65,7 @@ internal sealed class TransformChain : IDisposable
     {
         var prefix = $"{ConnectorSettings.Transforms}.{name}.";
         var stepSettings = settings.Under(prefix);
-        var transform = Create<Transform>(plugins, PluginKind.Transformation, stepSettings, prefix);
+        var transform = CreatePlugin<Transform>(plugins, PluginKind.Transformation, stepSettings, prefix);
         Prefixed.Start(prefix, transform.Config, stepSettings, transform.Start);
         return transform;
     }
@@ -75,14 +75,14 @@ internal sealed class TransformChain : IDisposable
     {
         var prefix = $"{ConnectorSettings.Predicates}.{name}.";
         var stepSettings = settings.Under(prefix);
-        var predicate = Create<Predicate>(plugins, PluginKind.Predicate, stepSettings, prefix);
+        var predicate = CreatePlugin<Predicate>(plugins, PluginKind.Predicate, stepSettings, prefix);
         Prefixed.Start(prefix, predicate.Config, stepSettings, predicate.Start);
         return predicate;
     }
 
     /// <summary>The name of a transform's predicate; null if it has none.</summary>
     /// <exception cref="ConfigException">The connector has no such predicate.</exception>
-    public static string? PredicateOf(IReadOnlyDictionary<string, string?> settings, string transform)
+    public static string? FindPredicateAlias(IReadOnlyDictionary<string, string?> settings, string transform)
     {
         var setting = $"{ConnectorSettings.Transforms}.{transform}.{PredicateName}";
         var alias = settings.GetValueOrDefault(setting);
@@ -96,7 +96,7 @@ internal sealed class TransformChain : IDisposable
         return alias;
     }
 
-    private static T Create<T>(PluginCatalog plugins, PluginKind kind, Dictionary<string, string?> stepSettings, string prefix)
+    private static T CreatePlugin<T>(PluginCatalog plugins, PluginKind kind, Dictionary<string, string?> stepSettings, string prefix)
         where T : class
     {
         var className = stepSettings.GetValueOrDefault(Type)

@@ -10,9 +10,9 @@ namespace Milena.Connect.Runtime;
 /// <param name="settings">As the user gave them.</param>
 internal sealed partial class ConnectorSecrets(IReadOnlyDictionary<string, string?> settings, WorkerDependencies parts)
 {
-    private readonly HashSet<string> _declared = [.. settings.Keys.SelectMany(name => PasswordsOf(name, settings, parts.Plugins))];
+    private readonly HashSet<string> _passwordSettings = [.. settings.Keys.SelectMany(name => FindPasswordSettings(name, settings, parts.Plugins))];
 
-    public bool IsSecret(string name, string? value) => Redactor.IsSecret(name, value, _declared.Contains(name));
+    public bool IsSecret(string name, string? value) => Redactor.IsSecret(name, value, _passwordSettings.Contains(name));
 
     /// <summary>A redactor for these secrets, those of the worker's converters, and all that configuration providers put in.</summary>
     /// <exception cref="ConfigException">A provider's secret is missing.</exception>
@@ -29,7 +29,7 @@ internal sealed partial class ConnectorSecrets(IReadOnlyDictionary<string, strin
 
         // A setting may list several headers, while a server quotes the value of one. So each value is a secret too.
         var headerSettings = secretSettings.Where(
-            setting => _declared.Contains(setting.Key) && setting.Key.Split('.').Contains("headers"));
+            setting => _passwordSettings.Contains(setting.Key) && setting.Key.Split('.').Contains("headers"));
         foreach (var (_, headers) in headerSettings)
         {
             foreach (var header in headers!.Split(['|', ',', '\n']))
@@ -43,7 +43,7 @@ internal sealed partial class ConnectorSecrets(IReadOnlyDictionary<string, strin
     }
 
     /// <returns>Empty unless the setting names a plug-in's class.</returns>
-    private static List<string> PasswordsOf(string setting, IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins)
+    private static List<string> FindPasswordSettings(string setting, IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins)
     {
         if (PluginSettings.PrefixOf(setting) is not { } prefix || settings[setting] is not { } name)
         {

@@ -19,5 +19,5 @@ internal sealed class JobSecrets
     public void Forget(JobId job) => _redactors.TryRemove(job, out _);
 
     /// <summary>A logger for one run. It keeps that run's secrets, because a plug-in that does not end may log later.</summary>
-    public ILogger Guard(JobId job, ILogger logger) => new RedactingLogger(logger, Of(job).Hide);
+    public ILogger CreateRedactingLogger(JobId job, ILogger logger) => new RedactingLogger(logger, Of(job).Hide);
 }

@@ -53,7 +53,7 @@ internal sealed class ConfigReplay
     /// <summary>False while the topic's old records are read.</summary>
     public bool IsLive { get; set; }
 
-    public static KeyValuePair<string, byte[]?> Connector(string name, IReadOnlyDictionary<string, string?>? settings)
+    public static KeyValuePair<string, byte[]?> CreateConnectorRecord(string name, IReadOnlyDictionary<string, string?>? settings)
     {
         if (settings is null)
         {
@@ -64,7 +64,7 @@ internal sealed class ConfigReplay
     }
 
     /// <param name="target">Null deletes the target state.</param>
-    public static KeyValuePair<string, byte[]?> Target(string name, TargetState? target)
+    public static KeyValuePair<string, byte[]?> CreateTargetRecord(string name, TargetState? target)
     {
         if (target is null)
         {
@@ -82,14 +82,14 @@ internal sealed class ConfigReplay
     /// <summary>
     /// The records that give a connector new tasks. Surplus task records stay in the topic, as in Kafka; the commit record excludes them.
     /// </summary>
-    public static IReadOnlyList<KeyValuePair<string, byte[]?>> Tasks(string name, IReadOnlyList<IReadOnlyDictionary<string, string?>> tasks)
+    public static IReadOnlyList<KeyValuePair<string, byte[]?>> CreateTaskRecords(string name, IReadOnlyList<IReadOnlyDictionary<string, string?>> tasks)
     {
         var taskRecords = tasks.Select(
             (settings, index) => CreateRecord($"{TaskPrefix}{name}-{index}", json => WriteProperties(json, settings)));
         return [.. taskRecords, CreateRecord(CommitPrefix + name, json => json.WriteNumber("tasks", tasks.Count))];
     }
 
-    public static KeyValuePair<string, byte[]?> Restart(RestartRequest request) =>
+    public static KeyValuePair<string, byte[]?> CreateRestartRecord(RestartRequest request) =>
         CreateRecord(RestartPrefix + request.Connector, json =>
         {
             json.WriteBoolean("include-tasks", request.IncludeTasks);
@@ -100,13 +100,13 @@ internal sealed class ConfigReplay
             }
         });
 
-    public static KeyValuePair<string, byte[]?> Logger(string logger, LogLevel level) =>
+    public static KeyValuePair<string, byte[]?> CreateLogLevelRecord(string logger, LogLevel level) =>
         CreateRecord(LoggerPrefix + logger, json => json.WriteString("level", LogLevels.NameOf(level)));
 
     /// <summary>The record that says that all tasks before a task set are fenced.</summary>
     /// <param name="tasks">The number of tasks in the set.</param>
     /// <param name="version">The <see cref="ConnectorConfig.TasksVersion"/> of the set. Kafka's workers do not write it.</param>
-    public static KeyValuePair<string, byte[]?> Fenced(string name, int tasks, long version) =>
+    public static KeyValuePair<string, byte[]?> CreateFencingRecord(string name, int tasks, long version) =>
         CreateRecord(FencingPrefix + name, json =>
         {
             json.WriteNumber(FencingTasks, tasks);
@@ -138,7 +138,7 @@ internal sealed class ConfigReplay
         }
         else if (key.StartsWith(CommitPrefix, StringComparison.Ordinal) && value is { } commit)
         {
-            Commit(key[CommitPrefix.Length..], commit.GetProperty("tasks").GetInt32(), record.Offset);
+            CommitTasks(key[CommitPrefix.Length..], commit.GetProperty("tasks").GetInt32(), record.Offset);
         }
         else if (IsLive && value is { } request)
         {
@@ -198,11 +198,11 @@ internal sealed class ConfigReplay
             return;
         }
 
-        var tasks = Uncommitted(taskId[..dash]);
+        var tasks = GetOrCreateUncommittedTasks(taskId[..dash]);
         tasks[index] = value is { } settings ? ReadProperties(settings) : ImmutableSortedDictionary<string, string?>.Empty;
     }
 
-    private SortedDictionary<int, ImmutableSortedDictionary<string, string?>> Uncommitted(string name)
+    private SortedDictionary<int, ImmutableSortedDictionary<string, string?>> GetOrCreateUncommittedTasks(string name)
     {
         if (!_uncommitted.TryGetValue(name, out var tasks))
         {
@@ -224,7 +224,7 @@ internal sealed class ConfigReplay
         }
 
         var old = _connectors.GetValueOrDefault(name);
-        var connector = (old ?? Begin(name)) with { Settings = ReadProperties(settings), Version = offset };
+        var connector = (old ?? CreateEmptyConnector(name)) with { Settings = ReadProperties(settings), Version = offset };
         if (old is null)
         {
             connector = connector with { AsCreated = connector };
@@ -233,7 +233,7 @@ internal sealed class ConfigReplay
         _connectors = _connectors.SetItem(name, connector);
     }
 
-    private ConnectorConfig Begin(string name)
+    private ConnectorConfig CreateEmptyConnector(string name)
     {
         var (fencedTasks, fencedVersion) = _fencings.GetValueOrDefault(name, (0, -1));
         return new ConnectorConfig(name, ImmutableSortedDictionary<string, string?>.Empty, _targets.GetValueOrDefault(name), [])
@@ -279,9 +279,9 @@ internal sealed class ConfigReplay
         }
     }
 
-    private void Commit(string name, int count, long offset)
+    private void CommitTasks(string name, int count, long offset)
     {
-        var tasks = Uncommitted(name);
+        var tasks = GetOrCreateUncommittedTasks(name);
         if (!_connectors.TryGetValue(name, out var connector))
         {
             return;

@@ -21,7 +21,7 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
     private readonly Lock _gate = new();
     private readonly ChangeSignal _statusChanges = new();
     private readonly ChangeSignal _commits = new();
-    private readonly OffsetFile? _file = options.OffsetFile is { } path ? OffsetFile.Open(path) : null;
+    private readonly OffsetFile? _offsetFile = options.OffsetFile is { } path ? OffsetFile.Open(path) : null;
     private Task<Topics>? _opening;
 
     public ImmutableSortedDictionary<string, ConnectorConfig> Connectors => _configs.Connectors;
@@ -54,14 +54,14 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
     public void NotifyCommitted() => _commits.Notify();
 
     /// <summary>Creates the missing topics, and reads all of them. Retries for as long as the cluster does not respond.</summary>
-    public Task OpenAsync(CancellationToken cancellation) => TopicsAsync().WaitAsync(cancellation);
+    public Task OpenAsync(CancellationToken cancellation) => GetOrOpenTopicsAsync().WaitAsync(cancellation);
 
     /// <summary>Reads the topics if they exist.</summary>
     /// <returns>Whether they exist.</returns>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public async Task<bool> TryOpenAsync(CancellationToken cancellation)
     {
-        if (_opening is null && _file is null)
+        if (_opening is null && _offsetFile is null)
         {
             try
             {
@@ -83,7 +83,7 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
     {
         if (await TryOpenAsync(cancellation))
         {
-            var topics = await TopicsAsync();
+            var topics = await GetOrOpenTopicsAsync();
             await Task.WhenAll(topics.Configs.CatchUpAsync(cancellation), topics.Statuses.CatchUpAsync(cancellation));
         }
     }
@@ -92,7 +92,7 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
     /// <returns>The offset of the last record; -1 where it is not known.</returns>
     public async Task<long> WriteConfigsAsync(IReadOnlyList<KeyValuePair<string, byte[]?>> records, CancellationToken cancellation)
     {
-        var topics = await TopicsAsync();
+        var topics = await GetOrOpenTopicsAsync();
         return await topics.Configs.WriteAsync(records, cancellation);
     }
 
@@ -101,21 +101,21 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
     {
         if (records.Count > 0)
         {
-            var topics = await TopicsAsync();
+            var topics = await GetOrOpenTopicsAsync();
             await topics.Statuses.WriteAsync(records, cancellation);
         }
     }
 
     public async Task<IReadOnlyList<SourceOffset>> ListAsync(string connector, CancellationToken cancellation)
     {
-        var topics = await TopicsAsync();
+        var topics = await GetOrOpenTopicsAsync();
         return await topics.Offsets.ListAsync(connector, cancellation);
     }
 
     public async ValueTask<IReadOnlyDictionary<string, object?>?> FindAsync(
         string connector, IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation)
     {
-        var topics = await TopicsAsync();
+        var topics = await GetOrOpenTopicsAsync();
         return await topics.Offsets.FindAsync(connector, partition, cancellation);
     }
 
@@ -123,7 +123,7 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
         string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
         CancellationToken cancellation)
     {
-        var topics = await TopicsAsync();
+        var topics = await GetOrOpenTopicsAsync();
         await topics.Offsets.WriteAsync(connector, offsets, cancellation);
     }
 
@@ -131,7 +131,7 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
         string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
         CancellationToken cancellation)
     {
-        var topics = await TopicsAsync();
+        var topics = await GetOrOpenTopicsAsync();
         return await topics.Offsets.RecordsOfAsync(connector, offsets, cancellation);
     }
 
@@ -148,9 +148,9 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
             }
         }
 
-        if (_file is not null)
+        if (_offsetFile is not null)
         {
-            await _file.DisposeAsync();
+            await _offsetFile.DisposeAsync();
         }
 
         _stopping.Dispose();
@@ -158,7 +158,7 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
 
     /// <summary>The first caller opens the topics for all callers. Its cancellation does not affect the others.</summary>
     /// <remarks>After a failure, the next caller tries again.</remarks>
-    private Task<Topics> TopicsAsync()
+    private Task<Topics> GetOrOpenTopicsAsync()
     {
         lock (_gate)
         {
@@ -173,10 +173,10 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
 
     private async Task<Topics> OpenTopicsAsync()
     {
-        if (_file is not null)
+        if (_offsetFile is not null)
         {
             _configs.IsLive = true;
-            return new Topics(new MemoryLog(_configs.Apply, NotifyConfigsChanged), _file, new MemoryLog(_statuses.Apply, _statusChanges.Notify));
+            return new Topics(new MemoryLog(_configs.Apply, NotifyConfigsChanged), _offsetFile, new MemoryLog(_statuses.Apply, _statusChanges.Notify));
         }
 
         var offsets = new OffsetTopic(client, options.OffsetTopic, logger, NotifyCommitted);

@@ -9,16 +9,16 @@ namespace Milena.Connect.Runtime;
 /// </remarks>
 internal sealed class ConnectorOffsets : ISourceOffsets, IAsyncDisposable
 {
-    private readonly ISourceOffsets _workers;
-    private readonly OffsetTopic? _own;
+    private readonly ISourceOffsets _workerOffsets;
+    private readonly OffsetTopic? _connectorTopic;
 
     public ConnectorOffsets(WorkerDependencies parts, IReadOnlyDictionary<string, string?> settings)
     {
-        _workers = parts.Offsets;
+        _workerOffsets = parts.Offsets;
         var topic = TopicOf(parts, settings);
         if (topic != parts.OffsetTopic)
         {
-            _own = new OffsetTopic(parts.Client, topic, parts.Logs.CreateLogger("Milena.Connect"));
+            _connectorTopic = new OffsetTopic(parts.Client, topic, parts.Logs.CreateLogger("Milena.Connect"));
         }
     }
 
@@ -28,24 +28,24 @@ internal sealed class ConnectorOffsets : ISourceOffsets, IAsyncDisposable
     public async ValueTask<IReadOnlyDictionary<string, object?>?> FindAsync(
         string connector, IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation)
     {
-        if (_own is not null && await _own.FindAsync(connector, partition, cancellation) is { } offset)
+        if (_connectorTopic is not null && await _connectorTopic.FindAsync(connector, partition, cancellation) is { } offset)
         {
             return offset;
         }
 
-        return await _workers.FindAsync(connector, partition, cancellation);
+        return await _workerOffsets.FindAsync(connector, partition, cancellation);
     }
 
     public async Task<IReadOnlyList<SourceOffset>> ListAsync(string connector, CancellationToken cancellation)
     {
-        var workerOffsets = await _workers.ListAsync(connector, cancellation);
-        if (_own is null)
+        var workerOffsets = await _workerOffsets.ListAsync(connector, cancellation);
+        if (_connectorTopic is null)
         {
             return workerOffsets;
         }
 
-        var connectorOffsets = await _own.ListAsync(connector, cancellation);
-        return [.. connectorOffsets.Concat(workerOffsets).DistinctBy(offset => SourceMap.TextOf(offset.Partition))];
+        var connectorOffsets = await _connectorTopic.ListAsync(connector, cancellation);
+        return [.. connectorOffsets.Concat(workerOffsets).DistinctBy(offset => SourceMap.ToCanonicalText(offset.Partition))];
     }
 
     public async Task WriteAsync(
@@ -54,10 +54,10 @@ internal sealed class ConnectorOffsets : ISourceOffsets, IAsyncDisposable
     {
         // Write to the workers' topic too, because the connector may later run without its own. Write there first, because a deleted offset must
         // not reappear from there.
-        await _workers.WriteAsync(connector, offsets, cancellation);
-        if (_own is not null)
+        await _workerOffsets.WriteAsync(connector, offsets, cancellation);
+        if (_connectorTopic is not null)
         {
-            await _own.WriteAsync(connector, offsets, cancellation);
+            await _connectorTopic.WriteAsync(connector, offsets, cancellation);
         }
     }
 
@@ -67,12 +67,12 @@ internal sealed class ConnectorOffsets : ISourceOffsets, IAsyncDisposable
     public Task CopyAsync(
         string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
         CancellationToken cancellation) =>
-        _own is null ? Task.CompletedTask : _workers.WriteAsync(connector, offsets, cancellation);
+        _connectorTopic is null ? Task.CompletedTask : _workerOffsets.WriteAsync(connector, offsets, cancellation);
 
     public ValueTask<OffsetRecords> RecordsOfAsync(
         string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
         CancellationToken cancellation) =>
-        (_own ?? _workers).RecordsOfAsync(connector, offsets, cancellation);
+        (_connectorTopic ?? _workerOffsets).RecordsOfAsync(connector, offsets, cancellation);
 
-    public ValueTask DisposeAsync() => _own?.DisposeAsync() ?? ValueTask.CompletedTask;
+    public ValueTask DisposeAsync() => _connectorTopic?.DisposeAsync() ?? ValueTask.CompletedTask;
 }

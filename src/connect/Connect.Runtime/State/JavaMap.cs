@@ -57,21 +57,21 @@ internal static class JavaMap
     /// <exception cref="FormatException">The bytes are not such a map, or are cut off.</exception>
     public static List<(byte[]? Key, byte[]? Value)> Read(ReadOnlySpan<byte> bytes)
     {
-        Expect(ref bytes, MapClass);
-        Take(ref bytes, sizeof(float) + sizeof(int)); // load factor and threshold
-        Expect(ref bytes, SizeBlock);
-        TakeInt(ref bytes); // number of buckets
-        var entryCount = TakeInt(ref bytes);
+        ExpectBytes(ref bytes, MapClass);
+        ReadBytes(ref bytes, sizeof(float) + sizeof(int)); // load factor and threshold
+        ExpectBytes(ref bytes, SizeBlock);
+        ReadInt32(ref bytes); // number of buckets
+        var entryCount = ReadInt32(ref bytes);
         var entries = new List<(byte[]?, byte[]?)>();
         var arrays = new List<byte[]>();
         for (var i = 0; i < entryCount; i++)
         {
-            var key = TakeArray(ref bytes, arrays);
-            var value = TakeArray(ref bytes, arrays);
+            var key = ReadArray(ref bytes, arrays);
+            var value = ReadArray(ref bytes, arrays);
             entries.Add((key, value));
         }
 
-        Expect(ref bytes, [End]);
+        ExpectBytes(ref bytes, [End]);
         return entries;
     }
 
@@ -115,53 +115,53 @@ internal static class JavaMap
     }
 
     /// <param name="arrays">Those read so far, in the order of their handles.</param>
-    private static byte[]? TakeArray(ref ReadOnlySpan<byte> bytes, List<byte[]> arrays)
+    private static byte[]? ReadArray(ref ReadOnlySpan<byte> bytes, List<byte[]> arrays)
     {
-        switch (Take(ref bytes, 1)[0])
+        switch (ReadBytes(ref bytes, 1)[0])
         {
             case Null:
                 return null;
             case Reference:
-                var index = TakeInt(ref bytes) - ArrayClassHandle - 1;
-                return arrays.ElementAtOrDefault(index) ?? throw Foreign();
+                var index = ReadInt32(ref bytes) - ArrayClassHandle - 1;
+                return arrays.ElementAtOrDefault(index) ?? throw CreateFormatError();
             case NewArray when arrays.Count == 0:
-                Expect(ref bytes, ArrayClass);
+                ExpectBytes(ref bytes, ArrayClass);
                 break;
             case NewArray:
-                Expect(ref bytes, [Reference]);
-                var classHandle = TakeInt(ref bytes);
+                ExpectBytes(ref bytes, [Reference]);
+                var classHandle = ReadInt32(ref bytes);
                 if (classHandle != ArrayClassHandle)
                 {
-                    throw Foreign();
+                    throw CreateFormatError();
                 }
 
                 break;
             default:
-                throw Foreign();
+                throw CreateFormatError();
         }
 
-        var length = TakeInt(ref bytes);
-        arrays.Add(Take(ref bytes, length).ToArray());
+        var length = ReadInt32(ref bytes);
+        arrays.Add(ReadBytes(ref bytes, length).ToArray());
         return arrays[^1];
     }
 
-    private static int TakeInt(ref ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadInt32BigEndian(Take(ref bytes, sizeof(int)));
+    private static int ReadInt32(ref ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadInt32BigEndian(ReadBytes(ref bytes, sizeof(int)));
 
-    private static void Expect(ref ReadOnlySpan<byte> bytes, scoped ReadOnlySpan<byte> expected)
+    private static void ExpectBytes(ref ReadOnlySpan<byte> bytes, scoped ReadOnlySpan<byte> expected)
     {
         if (!bytes.StartsWith(expected))
         {
-            throw Foreign();
+            throw CreateFormatError();
         }
 
         bytes = bytes[expected.Length..];
     }
 
-    private static ReadOnlySpan<byte> Take(scoped ref ReadOnlySpan<byte> bytes, int count)
+    private static ReadOnlySpan<byte> ReadBytes(scoped ref ReadOnlySpan<byte> bytes, int count)
     {
         if ((uint)count > bytes.Length)
         {
-            throw Foreign();
+            throw CreateFormatError();
         }
 
         var taken = bytes[..count];
@@ -169,5 +169,5 @@ internal static class JavaMap
         return taken;
     }
 
-    private static FormatException Foreign() => new("It is damaged, or is not a file of offsets.");
+    private static FormatException CreateFormatError() => new("It is damaged, or is not a file of offsets.");
 }

@@ -7,7 +7,7 @@ namespace Milena.Connect.Runtime;
 /// <param name="changed">Called after records were applied.</param>
 internal sealed class MemoryLog(Action<ConsumedRecord<string, byte[]>> apply, Action? changed) : IStateLog
 {
-    private readonly Lock _writing = new();
+    private readonly Lock _writeLock = new();
     private long _lastOffset;
 
     public Task OpenAsync(CancellationToken cancellation) => Task.CompletedTask;
@@ -16,7 +16,7 @@ internal sealed class MemoryLog(Action<ConsumedRecord<string, byte[]>> apply, Ac
 
     public Task<long> WriteAsync(IReadOnlyList<KeyValuePair<string, byte[]?>> records, CancellationToken cancellation)
     {
-        lock (_writing)
+        lock (_writeLock)
         {
             foreach (var (key, value) in records)
             {

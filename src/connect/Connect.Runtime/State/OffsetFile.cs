@@ -12,12 +12,12 @@ internal sealed class OffsetFile : ISourceOffsets, IAsyncDisposable
     public const string Setting = "offset.storage.file.filename";
 
     private readonly OffsetReplay _offsets = new();
-    private readonly Lock _writing = new();
+    private readonly Lock _writeLock = new();
     private readonly string _path;
 
     /// <summary>Keeps a second worker out, which would overwrite the offsets of this one.</summary>
-    private readonly FileStream _lock;
-    private Dictionary<string, byte[]> _stored = [];
+    private readonly FileStream _lockFile;
+    private Dictionary<string, byte[]> _storedOffsets = [];
     private bool _isClosed;
 
     private OffsetFile(string path)
@@ -25,7 +25,7 @@ internal sealed class OffsetFile : ISourceOffsets, IAsyncDisposable
         // Follow a link, because the rename would replace it.
         var file = new FileInfo(path);
         _path = file.LinkTarget is null ? path : file.ResolveLinkTarget(returnFinalTarget: true)!.FullName;
-        _lock = new FileStream($"{_path}.lock", FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+        _lockFile = new FileStream($"{_path}.lock", FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
     }
 
     /// <exception cref="ConfigException">The file is damaged, cannot be written, or is in use by another worker.</exception>
@@ -35,13 +35,13 @@ internal sealed class OffsetFile : ISourceOffsets, IAsyncDisposable
         try
         {
             file = new OffsetFile(Path.GetFullPath(path));
-            file.Load();
+            file.LoadOffsets();
             return file;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException or JsonException or InvalidOperationException
             or ArgumentException or IndexOutOfRangeException)
         {
-            file?._lock.Dispose();
+            file?._lockFile.Dispose();
             throw new ConfigException($"The file {path} ({Setting}) cannot be used: {e.Message}", e);
         }
     }
@@ -50,7 +50,7 @@ internal sealed class OffsetFile : ISourceOffsets, IAsyncDisposable
         string connector, IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) => new(_offsets.Find(connector, partition));
 
     public Task<IReadOnlyList<SourceOffset>> ListAsync(string connector, CancellationToken cancellation) =>
-        Task.FromResult<IReadOnlyList<SourceOffset>>([.. _offsets.Of(connector)]);
+        Task.FromResult<IReadOnlyList<SourceOffset>>([.. _offsets.ListOffsets(connector)]);
 
     /// <inheritdoc/>
     /// <exception cref="IOException">The file cannot be written or synced. The worker keeps the offsets that it had.</exception>
@@ -58,11 +58,11 @@ internal sealed class OffsetFile : ISourceOffsets, IAsyncDisposable
         string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
         CancellationToken cancellation)
     {
-        lock (_writing)
+        lock (_writeLock)
         {
             ObjectDisposedException.ThrowIf(_isClosed, this);
-            var records = offsets.Select(offset => _offsets.Record(connector, offset.Key, offset.Value)).ToList();
-            var updatedOffsets = new Dictionary<string, byte[]>(_stored);
+            var records = offsets.Select(offset => _offsets.CreateRecord(connector, offset.Key, offset.Value)).ToList();
+            var updatedOffsets = new Dictionary<string, byte[]>(_storedOffsets);
             foreach (var (key, value) in records)
             {
                 if (value is null)
@@ -75,7 +75,7 @@ internal sealed class OffsetFile : ISourceOffsets, IAsyncDisposable
                 }
             }
 
-            Save(updatedOffsets);
+            SaveOffsets(updatedOffsets);
             records.ForEach(record => _offsets.Apply(record.Key, record.Value));
             return Task.CompletedTask;
         }
@@ -87,15 +87,15 @@ internal sealed class OffsetFile : ISourceOffsets, IAsyncDisposable
 
     public ValueTask DisposeAsync()
     {
-        lock (_writing)
+        lock (_writeLock)
         {
             _isClosed = true;
         }
 
-        return _lock.DisposeAsync();
+        return _lockFile.DisposeAsync();
     }
 
-    private void Load()
+    private void LoadOffsets()
     {
         var bytes = File.Exists(_path) ? File.ReadAllBytes(_path) : [];
 
@@ -107,15 +107,15 @@ internal sealed class OffsetFile : ISourceOffsets, IAsyncDisposable
             {
                 var text = Encoding.UTF8.GetString(key);
                 _offsets.Apply(text, value);
-                _stored[text] = value;
+                _storedOffsets[text] = value;
             }
         }
 
         // Write at once, so that a file that cannot be replaced stops the worker before it has sent any record.
-        Save(_stored);
+        SaveOffsets(_storedOffsets);
     }
 
-    private void Save(Dictionary<string, byte[]> offsets)
+    private void SaveOffsets(Dictionary<string, byte[]> offsets)
     {
         var temporaryPath = $"{_path}.next";
         using (var file = new FileStream(temporaryPath, FileMode.Create, FileAccess.Write))
@@ -132,6 +132,6 @@ internal sealed class OffsetFile : ISourceOffsets, IAsyncDisposable
 
         File.Move(temporaryPath, _path, overwrite: true);
         DiskSync.SyncFolder(Path.GetDirectoryName(_path)!);
-        _stored = offsets;
+        _storedOffsets = offsets;
     }
 }

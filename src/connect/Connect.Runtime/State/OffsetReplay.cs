@@ -11,7 +11,7 @@ namespace Milena.Connect.Runtime;
 internal static class SourceMap
 {
     /// <summary>A canonical string: equal maps give the same string.</summary>
-    public static string TextOf(IReadOnlyDictionary<string, object?> map) =>
+    public static string ToCanonicalText(IReadOnlyDictionary<string, object?> map) =>
         System.Text.Encoding.UTF8.GetString(StateJson.WriteValue(json => Write(json, map)));
 
     /// <param name="keepsFractions">
@@ -61,7 +61,7 @@ internal static class SourceMap
         JsonValueKind.Null => null,
         JsonValueKind.Object =>
             json.EnumerateObject()
-                .ToImmutableSortedDictionary(property => property.Name, property => ValueOf(property.Value), StringComparer.Ordinal),
+                .ToImmutableSortedDictionary(property => property.Name, property => ReadScalar(property.Value), StringComparer.Ordinal),
         _ => throw new FormatException("A source partition or offset must be a JSON object."),
     };
 
@@ -77,7 +77,7 @@ internal static class SourceMap
         }
     }
 
-    private static object? ValueOf(JsonElement value) => value.ValueKind switch
+    private static object? ReadScalar(JsonElement value) => value.ValueKind switch
     {
         JsonValueKind.Null => null,
         JsonValueKind.True => true,
@@ -101,9 +101,9 @@ internal sealed class OffsetReplay
     public IReadOnlyDictionary<string, object?>? Find(string connector, IReadOnlyDictionary<string, object?> partition) =>
         FindEntry(connector, partition)?.Offset;
 
-    public IEnumerable<SourceOffset> Of(string connector) => _byConnector.GetValueOrDefault(connector)?.Values ?? [];
+    public IEnumerable<SourceOffset> ListOffsets(string connector) => _byConnector.GetValueOrDefault(connector)?.Values ?? [];
 
-    public KeyValuePair<string, byte[]?> Record(
+    public KeyValuePair<string, byte[]?> CreateRecord(
         string connector, IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
     {
         // Reuse the existing key: another worker may have written its members in another order, and compaction keeps one record for each spelling.
@@ -126,7 +126,7 @@ internal sealed class OffsetReplay
         using var value = recordValue is null ? null : JsonDocument.Parse(recordValue);
         var offset = value is null ? null : SourceMap.Read(value.RootElement);
         var offsets = _byConnector.GetValueOrDefault(connector) ?? ImmutableSortedDictionary.Create<string, SourceOffset>(StringComparer.Ordinal);
-        var partitionKey = SourceMap.TextOf(partition);
+        var partitionKey = SourceMap.ToCanonicalText(partition);
         if (offset is null)
         {
             offsets = offsets.Remove(partitionKey);
@@ -140,7 +140,7 @@ internal sealed class OffsetReplay
     }
 
     private SourceOffset? FindEntry(string connector, IReadOnlyDictionary<string, object?> partition) =>
-        _byConnector.GetValueOrDefault(connector)?.GetValueOrDefault(SourceMap.TextOf(partition));
+        _byConnector.GetValueOrDefault(connector)?.GetValueOrDefault(SourceMap.ToCanonicalText(partition));
 
     private static string FormatKey(string connector, IReadOnlyDictionary<string, object?> partition)
     {

@@ -36,7 +36,7 @@ internal sealed class OffsetTopic : ISourceOffsets, IAsyncDisposable
     public async Task<IReadOnlyList<SourceOffset>> ListAsync(string connector, CancellationToken cancellation)
     {
         await CatchUpAsync(cancellation);
-        return [.. _offsets.Of(connector)];
+        return [.. _offsets.ListOffsets(connector)];
     }
 
     public async Task WriteAsync(
@@ -52,7 +52,7 @@ internal sealed class OffsetTopic : ISourceOffsets, IAsyncDisposable
         CancellationToken cancellation)
     {
         await OpenAsync(cancellation);
-        return new OffsetRecords(_topic, [.. offsets.Select(offset => _offsets.Record(connector, offset.Key, offset.Value))]);
+        return new OffsetRecords(_topic, [.. offsets.Select(offset => _offsets.CreateRecord(connector, offset.Key, offset.Value))]);
     }
 
     public async ValueTask DisposeAsync()

@@ -67,10 +67,10 @@ internal sealed class StatusReplay
 
     /// <returns>Null where none is known.</returns>
     /// <param name="task">Null for the connector itself.</param>
-    public PluginStatus? Find(string connector, int? task) => _byKey.GetValueOrDefault(KeyOf(connector, task));
+    public PluginStatus? Find(string connector, int? task) => _byKey.GetValueOrDefault(FormatStatusKey(connector, task));
 
     /// <returns>Records per second; null until the worker that runs the task has measured them.</returns>
-    public double? RateOf(JobId task)
+    public double? FindRate(JobId task)
     {
         var status = Find(task.Connector, task.Task);
         if (status is null or { State: PluginStatus.Unassigned })
@@ -83,7 +83,7 @@ internal sealed class StatusReplay
             return 0;
         }
 
-        if (!_rates.TryGetValue(TaskRate.KeyOf(task), out var rate) || rate.Worker != status.Worker)
+        if (!_rates.TryGetValue(TaskRate.FormatKey(task), out var rate) || rate.Worker != status.Worker)
         {
             return null;
         }
@@ -92,10 +92,10 @@ internal sealed class StatusReplay
     }
 
     /// <summary>The topics that a connector has used since it was made or its list was emptied.</summary>
-    public IEnumerable<string> TopicsOf(string connector) => _topics.Where(topic => topic.Connector == connector).Select(topic => topic.Topic);
+    public IEnumerable<string> ListTopics(string connector) => _topics.Where(topic => topic.Connector == connector).Select(topic => topic.Topic);
 
     /// <summary>The indexes of all tasks with a status.</summary>
-    public IEnumerable<int> TasksOf(string connector)
+    public IEnumerable<int> ListTasks(string connector)
     {
         var prefix = $"{TaskPrefix}{connector}-";
         return _byKey.Keys.Where(key => key.StartsWith(prefix, StringComparison.Ordinal))
@@ -104,9 +104,9 @@ internal sealed class StatusReplay
 
     /// <param name="status">Null deletes the status.</param>
     /// <param name="generation">Kafka's worker uses the status with the newest generation.</param>
-    public static KeyValuePair<string, byte[]?> Status(string connector, int? task, PluginStatus? status, int generation)
+    public static KeyValuePair<string, byte[]?> CreateStatusRecord(string connector, int? task, PluginStatus? status, int generation)
     {
-        var key = KeyOf(connector, task);
+        var key = FormatStatusKey(connector, task);
         if (status is null)
         {
             return new(key, null);
@@ -135,7 +135,7 @@ internal sealed class StatusReplay
         return new(key, value);
     }
 
-    public static KeyValuePair<string, byte[]?> Topic(string connector, string topic, int task, DateTimeOffset now, bool isUsed = true)
+    public static KeyValuePair<string, byte[]?> CreateTopicRecord(string connector, string topic, int task, DateTimeOffset now, bool isUsed = true)
     {
         var key = $"{TopicPrefix}{topic}{TopicSeparator}{connector}";
         if (!isUsed)
@@ -184,9 +184,9 @@ internal sealed class StatusReplay
     {
         var status = new PluginStatus(
             value.GetProperty("state").GetString()!,
-            Text(value, "worker_id") ?? "",
-            Text(value, "trace"),
-            Text(value, "version"));
+            FindString(value, "worker_id") ?? "",
+            FindString(value, "trace"),
+            FindString(value, "version"));
         if (value.TryGetProperty("notes", out var notesJson))
         {
             var notes = notesJson.EnumerateObject()
@@ -197,7 +197,7 @@ internal sealed class StatusReplay
         if (value.TryGetProperty("retrying", out var retrying))
         {
             var since = DateTimeOffset.FromUnixTimeMilliseconds(retrying.GetProperty("since").GetInt64());
-            var reason = Text(retrying, "reason") ?? "";
+            var reason = FindString(retrying, "reason") ?? "";
             var hasFailed = retrying.GetProperty("failed").GetBoolean();
             status = status with { Retrying = new Retrying(since, reason, hasFailed) };
         }
@@ -210,7 +210,7 @@ internal sealed class StatusReplay
         return status;
     }
 
-    private static string KeyOf(string connector, int? task) => task is { } index ? $"{TaskPrefix}{connector}-{index}" : ConnectorPrefix + connector;
+    private static string FormatStatusKey(string connector, int? task) => task is { } index ? $"{TaskPrefix}{connector}-{index}" : ConnectorPrefix + connector;
 
-    private static string? Text(JsonElement value, string name) => value.TryGetProperty(name, out var text) ? text.GetString() : null;
+    private static string? FindString(JsonElement value, string name) => value.TryGetProperty(name, out var text) ? text.GetString() : null;
 }

@@ -9,14 +9,14 @@ internal sealed record TaskRate(string Worker, double RecordsPerSecond)
     public const string Prefix = "rate-task-";
     public const string Member = "recordsPerSecond";
 
-    public static string KeyOf(JobId task) => $"{Prefix}{task.Connector}-{task.Task}";
+    public static string FormatKey(JobId task) => $"{Prefix}{task.Connector}-{task.Task}";
 
     /// <param name="rate">Null deletes the record.</param>
-    public static KeyValuePair<string, byte[]?> RecordOf(JobId task, TaskRate? rate)
+    public static KeyValuePair<string, byte[]?> CreateRecord(JobId task, TaskRate? rate)
     {
         if (rate is null)
         {
-            return new(KeyOf(task), null);
+            return new(FormatKey(task), null);
         }
 
         var value = StateJson.Write(json =>
@@ -24,7 +24,7 @@ internal sealed record TaskRate(string Worker, double RecordsPerSecond)
             json.WriteString("worker_id", rate.Worker);
             json.WriteNumber(Member, rate.RecordsPerSecond);
         });
-        return new(KeyOf(task), value);
+        return new(FormatKey(task), value);
     }
 
     public static TaskRate Parse(byte[] value)

@@ -8,14 +8,14 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
     private const string Spec = "spec";
     private const string Purpose = "casting";
 
-    private static readonly SchemaType[] Targets =
+    private static readonly SchemaType[] TargetTypes =
         [
             SchemaType.Int8, SchemaType.Int16, SchemaType.Int32, SchemaType.Int64, SchemaType.Float32, SchemaType.Float64, SchemaType.Boolean,
             SchemaType.String
         ];
 
-    private readonly Dictionary<string, SchemaType> _fields = [];
-    private SchemaType? _whole;
+    private readonly Dictionary<string, SchemaType> _fieldTypes = [];
+    private SchemaType? _wholeValueType;
 
     public override ConfigDefinition Config { get; } =
     [
@@ -38,18 +38,18 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
             var pair = part.Split(':', StringSplitOptions.TrimEntries);
             if (pair.Length == 1)
             {
-                if (_whole is not null)
+                if (_wholeValueType is not null)
                 {
                     throw new ConfigException(
                         Spec, part,
                         "A type without a field casts the whole value, so it has to be the only entry");
                 }
 
-                _whole = TypeOf(part);
+                _wholeValueType = ParseTargetType(part);
             }
             else if (pair.Length == 2)
             {
-                _fields[pair[0]] = TypeOf(pair[1]);
+                _fieldTypes[pair[0]] = ParseTargetType(pair[1]);
             }
             else
             {
@@ -57,7 +57,7 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
             }
         }
 
-        var hasExactlyOneForm = _whole.HasValue != (_fields.Count > 0);
+        var hasExactlyOneForm = _wholeValueType.HasValue != (_fieldTypes.Count > 0);
         if (!hasExactlyOneForm)
         {
             throw new ConfigException(Spec, config.Find(Spec), "It must name either one type for the whole value, or fields with their types");
@@ -66,38 +66,38 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
 
     public override ConnectRecord Apply(ConnectRecord record)
     {
-        var schema = SchemaOf(record);
-        var data = DataOf(record);
+        var schema = GetSchema(record);
+        var data = GetData(record);
         if (data is null)
         {
             return record;
         }
 
-        if (_whole is { } type)
+        if (_wholeValueType is { } type)
         {
-            var castSchema = schema is null ? null : Derive(schema, old => Renamed(old, Retyped(old, type)));
-            return With(record, castSchema, To(type, schema, data));
+            var castSchema = schema is null ? null : DeriveSchema(schema, old => CopyMetadata(old, ChangeSchemaType(old, type)));
+            return ReplaceData(record, castSchema, CastToType(type, schema, data));
         }
 
         if (schema is null)
         {
             var map = AsMap(data, Purpose).ToDictionary();
-            foreach (var (name, fieldType) in _fields)
+            foreach (var (name, fieldType) in _fieldTypes)
             {
                 map[name] = CastField(name, fieldType, null, map.GetValueOrDefault(name));
             }
 
-            return With(record, null, map);
+            return ReplaceData(record, null, map);
         }
 
-        var outputSchema = Derive(schema, old => old with { Fields = [.. old.Fields.Select(RetypeIfListed)] });
+        var outputSchema = DeriveSchema(schema, old => old with { Fields = [.. old.Fields.Select(RetypeIfListed)] });
         var input = AsStruct(data, Purpose);
         var result = new Struct(outputSchema);
         for (var i = 0; i < schema.Fields.Count; i++)
         {
             var field = schema.Fields[i];
-            var value = ValueOf(input, i);
-            if (_fields.TryGetValue(field.Name, out var fieldType))
+            var value = GetFieldValue(input, i);
+            if (_fieldTypes.TryGetValue(field.Name, out var fieldType))
             {
                 value = CastField(field.Name, fieldType, field.Schema, value);
             }
@@ -105,26 +105,26 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
             result[field.Name] = value;
         }
 
-        return With(record, outputSchema, result);
+        return ReplaceData(record, outputSchema, result);
     }
 
     private Field RetypeIfListed(Field field) =>
-        _fields.TryGetValue(field.Name, out var type) ? field with { Schema = Retyped(field.Schema, type) } : field;
+        _fieldTypes.TryGetValue(field.Name, out var type) ? field with { Schema = ChangeSchemaType(field.Schema, type) } : field;
 
     private static object? CastField(string name, SchemaType type, Schema? schema, object? value)
     {
         try
         {
-            return To(type, schema, value);
+            return CastToType(type, schema, value);
         }
         catch (DataException e)
         {
-            throw InField(name, e);
+            throw CreateFieldError(name, e);
         }
     }
 
     /// <summary>A time outside .NET's range is held as a number, so the schema decides whether it is written as a time.</summary>
-    private static object? To(SchemaType type, Schema? schema, object? value)
+    private static object? CastToType(SchemaType type, Schema? schema, object? value)
     {
         if (type != SchemaType.String || !LogicalTypes.IsWide(schema, value))
         {
@@ -141,20 +141,20 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
         return time.ToString(isDate ? "" : $"'T'{JavaText.TimeFormat}");
     }
 
-    private static SchemaType TypeOf(string text)
+    private static SchemaType ParseTargetType(string text)
     {
-        if (!Enum.TryParse<SchemaType>(text.Trim(), ignoreCase: true, out var type) || !Targets.Contains(type))
+        if (!Enum.TryParse<SchemaType>(text.Trim(), ignoreCase: true, out var type) || !TargetTypes.Contains(type))
         {
             throw new ConfigException(
                 Spec, text.Trim(),
-                $"The types to cast to are {string.Join(", ", Targets.Select(target => target.ToString().ToLowerInvariant()))}");
+                $"The types to cast to are {string.Join(", ", TargetTypes.Select(target => target.ToString().ToLowerInvariant()))}");
         }
 
         return type;
     }
 
     /// <summary>Keeps the old schema's metadata, except for a logical type, whose name would no longer be true.</summary>
-    private static Schema Renamed(Schema old, Schema schema)
+    private static Schema CopyMetadata(Schema old, Schema schema)
     {
         if (old.Name is LogicalTypes.Decimal or LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp)
         {
@@ -164,7 +164,7 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
         return schema with { Name = old.Name, Version = old.Version, Doc = old.Doc, Parameters = old.Parameters };
     }
 
-    private static Schema Retyped(Schema old, SchemaType type) =>
+    private static Schema ChangeSchemaType(Schema old, SchemaType type) =>
         new(type) { IsOptional = old.IsOptional, Default = ValueCaster.To(type, old.Default) };
 }
 

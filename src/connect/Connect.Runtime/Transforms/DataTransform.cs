@@ -9,7 +9,7 @@ public abstract class DataTransform(bool isKey) : Transform
 {
     internal const string ReplaceNull = "replace.null.with.default";
 
-    private readonly ConditionalWeakTable<Schema, Schema> _schemas = [];
+    private readonly ConditionalWeakTable<Schema, Schema> _outputSchemas = [];
 
     /// <summary>Whether a field without a value counts as the default of its schema.</summary>
     private protected bool UsesDefaults { get; private set; } = true;
@@ -31,20 +31,20 @@ public abstract class DataTransform(bool isKey) : Transform
         }
     }
 
-    private protected Schema? SchemaOf(ConnectRecord record) => isKey ? record.KeySchema : record.ValueSchema;
+    private protected Schema? GetSchema(ConnectRecord record) => isKey ? record.KeySchema : record.ValueSchema;
 
-    private protected object? DataOf(ConnectRecord record) => isKey ? record.Key : record.Value;
+    private protected object? GetData(ConnectRecord record) => isKey ? record.Key : record.Value;
 
-    private protected ConnectRecord With(ConnectRecord record, Schema? schema, object? data) =>
+    private protected ConnectRecord ReplaceData(ConnectRecord record, Schema? schema, object? data) =>
         isKey ? record with { KeySchema = schema, Key = data } : record with { ValueSchema = schema, Value = data };
 
     /// <summary>The output schema for an input schema, built once per input schema.</summary>
-    private protected Schema Derive(Schema schema, Func<Schema, Schema> build) => _schemas.GetValue(schema, key => build(key));
+    private protected Schema DeriveSchema(Schema schema, Func<Schema, Schema> build) => _outputSchemas.GetValue(schema, key => build(key));
 
-    private protected object? ValueOf(Struct data, int field) => UsesDefaults ? data[field] : data.WithoutDefault(data.Schema.Fields[field].Name);
+    private protected object? GetFieldValue(Struct data, int field) => UsesDefaults ? data[field] : data.WithoutDefault(data.Schema.Fields[field].Name);
 
     /// <summary>The error about a value, with the name of its field.</summary>
-    private protected static DataException InField(string name, DataException error) => new($"In the field '{name}': {error.Message}", error);
+    private protected static DataException CreateFieldError(string name, DataException error) => new($"In the field '{name}': {error.Message}", error);
 
     /// <exception cref="DataException">The data are something else.</exception>
     private protected static Struct AsStruct(object? data, string purpose) =>

@@ -22,9 +22,9 @@ public abstract class Drop(bool isKey) : DataTransform(isKey)
 
     public override ConnectRecord Apply(ConnectRecord record)
     {
-        if (_behavior == "nullify" || SchemaOf(record) is not { } schema)
+        if (_behavior == "nullify" || GetSchema(record) is not { } schema)
         {
-            return With(record, schema: null, data: null);
+            return ReplaceData(record, schema: null, data: null);
         }
 
         if (_behavior == "validate" && !schema.IsOptional)
@@ -34,10 +34,10 @@ public abstract class Drop(bool isKey) : DataTransform(isKey)
 
         if (_behavior == "force_optional")
         {
-            schema = Derive(schema, original => original.Optional());
+            schema = DeriveSchema(schema, original => original.Optional());
         }
 
-        return With(record, schema, data: null);
+        return ReplaceData(record, schema, data: null);
     }
 }
 

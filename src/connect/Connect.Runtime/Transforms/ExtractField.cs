@@ -35,8 +35,8 @@ public abstract class ExtractField(bool isKey) : DataTransform(isKey)
 
     public override ConnectRecord Apply(ConnectRecord record)
     {
-        var schema = SchemaOf(record);
-        var data = DataOf(record);
+        var schema = GetSchema(record);
+        var data = GetData(record);
         if (schema is null)
         {
             foreach (var step in _path)
@@ -44,7 +44,7 @@ public abstract class ExtractField(bool isKey) : DataTransform(isKey)
                 data = data is null ? null : AsMap(data, Purpose).GetValueOrDefault(step);
             }
 
-            return With(record, null, data);
+            return ReplaceData(record, null, data);
         }
 
         foreach (var step in _path)
@@ -55,11 +55,11 @@ public abstract class ExtractField(bool isKey) : DataTransform(isKey)
                 throw new DataException($"The record has no field '{string.Join('.', _path)}' to extract.");
             }
 
-            data = data is null ? null : ValueOf(AsStruct(data, Purpose), index);
+            data = data is null ? null : GetFieldValue(AsStruct(data, Purpose), index);
             schema = schema.Fields[index].Schema;
         }
 
-        return With(record, schema, data);
+        return ReplaceData(record, schema, data);
     }
 }
 

@@ -18,10 +18,10 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
     private const string Operation = "op";
     private const string Purpose = "extraction of the new row";
 
-    private IReadOnlyList<Addition> _fields = [];
-    private IReadOnlyList<Addition> _headers = [];
-    private string? _route;
-    private DeletedRows _deletes;
+    private IReadOnlyList<Addition> _addedFields = [];
+    private IReadOnlyList<Addition> _addedHeaders = [];
+    private string? _routingField;
+    private DeletedRows _deleteMode;
     private bool _dropsTombstones;
 
     private enum DeletedRows
@@ -58,13 +58,13 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
     public override void Start(ConfigValues config)
     {
         base.Start(config);
-        _fields = Read(config, Fields, FieldPrefix);
-        _headers = Read(config, Headers, HeaderPrefix);
-        _route = config.Find(Route) is { Length: > 0 } route ? route : null;
+        _addedFields = ReadAdditions(config, Fields, FieldPrefix);
+        _addedHeaders = ReadAdditions(config, Headers, HeaderPrefix);
+        _routingField = config.Find(Route) is { Length: > 0 } route ? route : null;
         var hasOldSettings = config.Find(OldDeletes) is not null || config.Find(OldTombstones) is not null;
         if (hasOldSettings && config.Find(Deletes) is null)
         {
-            _deletes = config.Find(OldDeletes)?.ToLowerInvariant() switch
+            _deleteMode = config.Find(OldDeletes)?.ToLowerInvariant() switch
             {
                 "rewrite" => DeletedRows.Rewrite,
                 "none" => DeletedRows.Empty,
@@ -74,7 +74,7 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
             return;
         }
 
-        (_deletes, _dropsTombstones) = config.Find(Deletes)?.ToLowerInvariant() switch
+        (_deleteMode, _dropsTombstones) = config.Find(Deletes)?.ToLowerInvariant() switch
         {
             "drop" => (DeletedRows.Drop, true),
             "rewrite" => (DeletedRows.Rewrite, true),
@@ -101,35 +101,35 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
         var before = envelope["before"] as Struct;
         var isDeleted = after is null;
         var row = after ?? before;
-        var isDroppedDelete = isDeleted && _deletes == DeletedRows.Drop;
+        var isDroppedDelete = isDeleted && _deleteMode == DeletedRows.Drop;
         if (row is null || isDroppedDelete)
         {
             // Drop the deleted row, or the event of a truncated table, which has no row at all.
             return null;
         }
 
-        var addedHeaders = _headers
+        var addedHeaders = _addedHeaders
             .Where(header => header.FindSchema(schema) is not null)
-            .Select(header => new Header(header.Name, header.FindSchema(schema), header.Find(envelope)));
+            .Select(header => new Header(header.Name, header.FindSchema(schema), header.FindValue(envelope)));
         var routed = record with { Headers = [.. record.Headers, .. addedHeaders], Topic = ChooseTopic(record, row) };
-        if (isDeleted && _deletes == DeletedRows.Empty)
+        if (isDeleted && _deleteMode == DeletedRows.Empty)
         {
-            return With(routed, null, null);
+            return ReplaceData(routed, null, null);
         }
 
-        if (_fields.Count == 0 && _deletes != DeletedRows.Rewrite)
+        if (_addedFields.Count == 0 && _deleteMode != DeletedRows.Rewrite)
         {
-            return With(routed, row.Schema, row);
+            return ReplaceData(routed, row.Schema, row);
         }
 
-        var extendedSchema = Derive(schema, envelopeSchema => ExtendRowSchema(envelopeSchema, row.Schema));
-        return With(routed, extendedSchema, ExtendRow(extendedSchema, row, envelope, isDeleted));
+        var extendedSchema = DeriveSchema(schema, envelopeSchema => ExtendRowSchema(envelopeSchema, row.Schema));
+        return ReplaceData(routed, extendedSchema, ExtendRow(extendedSchema, row, envelope, isDeleted));
     }
 
     /// <summary>A tombstone has no envelope, so only the operation header can be added: its row was deleted.</summary>
     private ConnectRecord AddTombstoneHeaders(ConnectRecord tombstone)
     {
-        var operationHeaders = _headers
+        var operationHeaders = _addedHeaders
             .Where(header => header is { Part: null, Field: Operation })
             .Select(header => new Header(header.Name, Schema.String, "d"));
         return tombstone with { Headers = [.. tombstone.Headers, .. operationHeaders] };
@@ -137,17 +137,17 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
 
     private string ChooseTopic(ConnectRecord record, Struct row)
     {
-        if (_route is null)
+        if (_routingField is null)
         {
             return record.Topic;
         }
 
         // Keep the topic if the column is empty: a deleted row often has only its key.
-        var topic = row[_route]?.ToString();
+        var topic = row[_routingField]?.ToString();
         return string.IsNullOrWhiteSpace(topic) ? record.Topic : topic;
     }
 
-    private static List<Addition> Read(ConfigValues config, string setting, string prefixSetting)
+    private static List<Addition> ReadAdditions(ConfigValues config, string setting, string prefixSetting)
     {
         var entries = config.GetList(setting).Where(text => text.Length > 0);
         return [.. entries.Select(text => ParseAddition(text, config.GetString(prefixSetting)))];
@@ -164,11 +164,11 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
             return new Addition(part, field, prefix + name);
         }
 
-        return new Addition(PlaceOf(path), path, prefix + name);
+        return new Addition(FindDefaultPart(path), path, prefix + name);
     }
 
     /// <summary>The struct that holds a field whose name has no prefix; null for the envelope itself.</summary>
-    private static string? PlaceOf(string field) => field switch
+    private static string? FindDefaultPart(string field) => field switch
     {
         Operation or "ts_ms" or "ts_us" or "ts_ns" => null,
         "id" or "total_order" or "data_collection_order" => "transaction",
@@ -178,7 +178,7 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
     private Schema ExtendRowSchema(Schema envelope, Schema row)
     {
         List<Field> fields = [.. row.Fields];
-        foreach (var addition in _fields)
+        foreach (var addition in _addedFields)
         {
             if (addition.FindSchema(envelope) is { } schema)
             {
@@ -186,7 +186,7 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
             }
         }
 
-        if (_deletes == DeletedRows.Rewrite)
+        if (_deleteMode == DeletedRows.Rewrite)
         {
             fields.Add(new Field(Deleted, Schema.String.Optional()));
         }
@@ -204,15 +204,15 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
         var result = new Struct(schema);
         for (var i = 0; i < row.Schema.Fields.Count; i++)
         {
-            result[row.Schema.Fields[i].Name] = ValueOf(row, i);
+            result[row.Schema.Fields[i].Name] = GetFieldValue(row, i);
         }
 
-        foreach (var field in _fields.Where(field => schema.IndexOf(field.Name) >= 0))
+        foreach (var field in _addedFields.Where(field => schema.IndexOf(field.Name) >= 0))
         {
-            result[field.Name] = field.Find(envelope);
+            result[field.Name] = field.FindValue(envelope);
         }
 
-        if (_deletes == DeletedRows.Rewrite)
+        if (_deleteMode == DeletedRows.Rewrite)
         {
             result[Deleted] = isDeleted ? "true" : "false";
         }
@@ -231,7 +231,7 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
             return parent?.FieldOf(Field)?.Schema.Optional();
         }
 
-        public object? Find(Struct envelope)
+        public object? FindValue(Struct envelope)
         {
             var parent = Part is null ? envelope : envelope[Part] as Struct;
             return parent?[Field];

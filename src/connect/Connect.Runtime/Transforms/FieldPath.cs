@@ -17,7 +17,7 @@ internal static class FieldPath
         {
             if (position < text.Length && text[position] == Quote)
             {
-                steps.Add(ReadQuoted(text, ref position));
+                steps.Add(ReadQuotedName(text, ref position));
             }
             else
             {
@@ -32,7 +32,7 @@ internal static class FieldPath
     }
 
     /// <summary>A quoted name ends with a backtick before a dot or the end. A backslash before a backtick makes it a letter of the name.</summary>
-    private static string ReadQuoted(string text, ref int position)
+    private static string ReadQuotedName(string text, ref int position)
     {
         var name = new StringBuilder();
         for (var i = position + 1; i < text.Length; i++)

@@ -24,8 +24,8 @@ public abstract class Flatten(bool isKey) : DataTransform(isKey)
 
     public override ConnectRecord Apply(ConnectRecord record)
     {
-        var schema = SchemaOf(record);
-        var data = DataOf(record);
+        var schema = GetSchema(record);
+        var data = GetData(record);
         if (data is null)
         {
             return record;
@@ -34,19 +34,19 @@ public abstract class Flatten(bool isKey) : DataTransform(isKey)
         if (schema is null)
         {
             var map = new Dictionary<object, object?>();
-            Collect(AsMap(data, Purpose), "", map);
-            return With(record, null, map);
+            FlattenMap(AsMap(data, Purpose), "", map);
+            return ReplaceData(record, null, map);
         }
 
         var input = AsStruct(data, Purpose);
-        var flat = new Struct(Derive(schema, old => old with { Fields = [.. FieldsOf(old, "", isOptional: false)] }));
-        Collect(input, "", flat);
-        return With(record, flat.Schema, flat);
+        var flat = new Struct(DeriveSchema(schema, old => old with { Fields = [.. FlattenFields(old, "", isOptional: false)] }));
+        FlattenStruct(input, "", flat);
+        return ReplaceData(record, flat.Schema, flat);
     }
 
-    private string NameOf(string parent, string name) => parent.Length == 0 ? name : parent + _delimiter + name;
+    private string JoinNames(string parent, string name) => parent.Length == 0 ? name : parent + _delimiter + name;
 
-    private void Collect(IReadOnlyDictionary<object, object?> input, string parent, Dictionary<object, object?> output)
+    private void FlattenMap(IReadOnlyDictionary<object, object?> input, string parent, Dictionary<object, object?> output)
     {
         foreach (var (key, value) in input)
         {
@@ -55,10 +55,10 @@ public abstract class Flatten(bool isKey) : DataTransform(isKey)
                 throw new DataException($"Only maps with names can be flattened, and one has the key {key}.");
             }
 
-            var name = NameOf(parent, keyName);
+            var name = JoinNames(parent, keyName);
             if (value is IReadOnlyDictionary<object, object?> inner)
             {
-                Collect(inner, name, output);
+                FlattenMap(inner, name, output);
             }
             else
             {
@@ -67,14 +67,14 @@ public abstract class Flatten(bool isKey) : DataTransform(isKey)
         }
     }
 
-    private IEnumerable<Field> FieldsOf(Schema schema, string parent, bool isOptional)
+    private IEnumerable<Field> FlattenFields(Schema schema, string parent, bool isOptional)
     {
         foreach (var field in schema.Fields)
         {
-            var name = NameOf(parent, field.Name);
+            var name = JoinNames(parent, field.Name);
             if (field.Schema.Type == SchemaType.Struct)
             {
-                foreach (var inner in FieldsOf(field.Schema, name, isOptional || field.Schema.IsOptional))
+                foreach (var inner in FlattenFields(field.Schema, name, isOptional || field.Schema.IsOptional))
                 {
                     yield return inner;
                 }
@@ -91,7 +91,7 @@ public abstract class Flatten(bool isKey) : DataTransform(isKey)
         }
     }
 
-    private void Collect(Struct? input, string parent, Struct output)
+    private void FlattenStruct(Struct? input, string parent, Struct output)
     {
         if (input is null)
         {
@@ -101,10 +101,10 @@ public abstract class Flatten(bool isKey) : DataTransform(isKey)
         for (var i = 0; i < input.Schema.Fields.Count; i++)
         {
             var field = input.Schema.Fields[i];
-            var name = NameOf(parent, field.Name);
+            var name = JoinNames(parent, field.Name);
             if (field.Schema.Type == SchemaType.Struct)
             {
-                Collect(input[i] as Struct, name, output);
+                FlattenStruct(input[i] as Struct, name, output);
             }
             else
             {

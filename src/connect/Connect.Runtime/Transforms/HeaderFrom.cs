@@ -13,7 +13,7 @@ public abstract class HeaderFrom(bool isKey) : DataTransform(isKey)
 
     private IReadOnlyList<string> _fields = [];
     private IReadOnlyList<string> _headers = [];
-    private bool _moves;
+    private bool _removesFields;
 
     public override ConfigDefinition Config { get; } =
     [
@@ -40,7 +40,7 @@ public abstract class HeaderFrom(bool isKey) : DataTransform(isKey)
         base.Start(config);
         _fields = config.GetList(Fields);
         _headers = config.GetList(Headers);
-        _moves = config.GetString(Operation).Equals(Move, StringComparison.OrdinalIgnoreCase);
+        _removesFields = config.GetString(Operation).Equals(Move, StringComparison.OrdinalIgnoreCase);
         if (_fields.Count != _headers.Count || _fields.Count == 0)
         {
             throw new ConfigException($"'{Fields}' and '{Headers}' are read in pairs. Give at least one field, and one header for each.");
@@ -49,8 +49,8 @@ public abstract class HeaderFrom(bool isKey) : DataTransform(isKey)
 
     public override ConnectRecord Apply(ConnectRecord record)
     {
-        var schema = SchemaOf(record);
-        var data = DataOf(record);
+        var schema = GetSchema(record);
+        var data = GetData(record);
         if (schema is null)
         {
             return ApplyToMap(record, AsMap(data, Purpose));
@@ -63,13 +63,13 @@ public abstract class HeaderFrom(bool isKey) : DataTransform(isKey)
     {
         var headers = _fields.Select((field, index) => new Header(_headers[index], null, map.GetValueOrDefault(field)));
         record = record with { Headers = [.. record.Headers, .. headers] };
-        if (!_moves)
+        if (!_removesFields)
         {
             return record;
         }
 
         var remainder = map.Where(pair => pair.Key is not string name || !_fields.Contains(name)).ToDictionary();
-        return With(record, null, remainder);
+        return ReplaceData(record, null, remainder);
     }
 
     private ConnectRecord ApplyToStruct(ConnectRecord record, Schema schema, Struct input)
@@ -83,22 +83,22 @@ public abstract class HeaderFrom(bool isKey) : DataTransform(isKey)
                 throw new DataException($"{schema} has no field '{_fields[i]}'.");
             }
 
-            headers.Add(new Header(_headers[i], schema.Fields[fieldIndex].Schema, ValueOf(input, fieldIndex)));
+            headers.Add(new Header(_headers[i], schema.Fields[fieldIndex].Schema, GetFieldValue(input, fieldIndex)));
         }
 
         record = record with { Headers = headers.AsReadOnly() };
-        if (!_moves)
+        if (!_removesFields)
         {
             return record;
         }
 
-        var remainder = new Struct(Derive(schema, old => old with { Fields = [.. old.Fields.Where(field => !_fields.Contains(field.Name))] }));
+        var remainder = new Struct(DeriveSchema(schema, old => old with { Fields = [.. old.Fields.Where(field => !_fields.Contains(field.Name))] }));
         foreach (var field in remainder.Schema.Fields)
         {
-            remainder[field.Name] = ValueOf(input, schema.IndexOf(field.Name));
+            remainder[field.Name] = GetFieldValue(input, schema.IndexOf(field.Name));
         }
 
-        return With(record, remainder.Schema, remainder);
+        return ReplaceData(record, remainder.Schema, remainder);
     }
 }
 

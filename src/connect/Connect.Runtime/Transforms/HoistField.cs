@@ -22,17 +22,17 @@ public abstract class HoistField(bool isKey) : DataTransform(isKey)
 
     public override ConnectRecord Apply(ConnectRecord record)
     {
-        var data = DataOf(record);
-        if (SchemaOf(record) is not { } schema)
+        var data = GetData(record);
+        if (GetSchema(record) is not { } schema)
         {
-            return With(record, null, new Dictionary<object, object?> { [_name] = data });
+            return ReplaceData(record, null, new Dictionary<object, object?> { [_name] = data });
         }
 
-        var wrapperSchema = Derive(schema, Wrapped);
-        return With(record, wrapperSchema, new Struct(wrapperSchema) { [_name] = data });
+        var wrapperSchema = DeriveSchema(schema, CreateWrapperSchema);
+        return ReplaceData(record, wrapperSchema, new Struct(wrapperSchema) { [_name] = data });
     }
 
-    private Schema Wrapped(Schema schema) => Schema.OfStruct(null, new Field(_name, schema));
+    private Schema CreateWrapperSchema(Schema schema) => Schema.OfStruct(null, new Field(_name, schema));
 }
 
 /// <summary>For keys.</summary>

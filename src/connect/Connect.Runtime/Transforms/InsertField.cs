@@ -65,8 +65,8 @@ public abstract class InsertField(bool isKey) : DataTransform(isKey)
 
     public override ConnectRecord Apply(ConnectRecord record)
     {
-        var schema = SchemaOf(record);
-        var data = DataOf(record);
+        var schema = GetSchema(record);
+        var data = GetData(record);
         if (data is null)
         {
             return record;
@@ -84,14 +84,14 @@ public abstract class InsertField(bool isKey) : DataTransform(isKey)
                 }
             }
 
-            return With(record, null, map);
+            return ReplaceData(record, null, map);
         }
 
         var input = AsStruct(data, Purpose);
-        var result = new Struct(Derive(schema, CreateOutputSchema));
+        var result = new Struct(DeriveSchema(schema, CreateOutputSchema));
         for (var i = 0; i < schema.Fields.Count; i++)
         {
-            result[schema.Fields[i].Name] = ValueOf(input, i);
+            result[schema.Fields[i].Name] = GetFieldValue(input, i);
         }
 
         foreach (var (name, _, getValue) in _insertions)
@@ -99,7 +99,7 @@ public abstract class InsertField(bool isKey) : DataTransform(isKey)
             result[name] = getValue(record);
         }
 
-        return With(record, result.Schema, result);
+        return ReplaceData(record, result.Schema, result);
     }
 
     private Schema CreateOutputSchema(Schema input)

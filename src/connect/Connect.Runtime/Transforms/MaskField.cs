@@ -38,8 +38,8 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
 
     public override ConnectRecord Apply(ConnectRecord record)
     {
-        var schema = SchemaOf(record);
-        var data = DataOf(record);
+        var schema = GetSchema(record);
+        var data = GetData(record);
         if (data is null)
         {
             return record;
@@ -50,10 +50,10 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
             var map = AsMap(data, Purpose).ToDictionary();
             foreach (var field in _fields)
             {
-                map[field] = Mask(field, map.GetValueOrDefault(field));
+                map[field] = MaskValue(field, map.GetValueOrDefault(field));
             }
 
-            return With(record, null, map);
+            return ReplaceData(record, null, map);
         }
 
         var input = AsStruct(data, Purpose);
@@ -61,7 +61,7 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
         for (var i = 0; i < schema.Fields.Count; i++)
         {
             var (name, type) = schema.Fields[i];
-            var value = ValueOf(input, i);
+            var value = GetFieldValue(input, i);
             if (!_fields.Contains(name))
             {
                 result[name] = value;
@@ -74,26 +74,26 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
             }
             else
             {
-                result[name] = Mask(name, value);
+                result[name] = MaskValue(name, value);
             }
         }
 
-        return With(record, schema, result);
+        return ReplaceData(record, schema, result);
     }
 
-    private object? Mask(string name, object? value)
+    private object? MaskValue(string name, object? value)
     {
         try
         {
-            return Masked(value);
+            return CreateMask(value);
         }
         catch (DataException e)
         {
-            throw InField(name, e);
+            throw CreateFieldError(name, e);
         }
     }
 
-    private object? Masked(object? value)
+    private object? CreateMask(object? value)
     {
         if (_replacement is not null)
         {
@@ -101,8 +101,8 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
             {
                 null => null,
                 string => _replacement,
-                sbyte or short or int or long or float or double => ValueCaster.To(PlainSchemas.Find(value)!.Type, Number(_replacement)),
-                BigDecimal => Number(_replacement),
+                sbyte or short or int or long or float or double => ValueCaster.To(PlainSchemas.Find(value)!.Type, ParseNumber(_replacement)),
+                BigDecimal => ParseNumber(_replacement),
                 _ => throw new DataException(
                     $"The replacement can stand for numbers and texts, and not for a {value.GetType().Name}. Remove 'replacement', or mask this "
                         + "field by itself."),
@@ -126,7 +126,7 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
         };
     }
 
-    private static BigDecimal Number(string text)
+    private static BigDecimal ParseNumber(string text)
     {
         if (!BigDecimal.TryParse(text, out var number))
         {

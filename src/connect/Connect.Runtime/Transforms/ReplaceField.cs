@@ -10,7 +10,7 @@ public abstract class ReplaceField(bool isKey) : DataTransform(isKey)
     private const string Renames = "renames";
     private const string Purpose = "field replacement";
 
-    private readonly Dictionary<string, string> _names = [];
+    private readonly Dictionary<string, string> _renames = [];
     private IReadOnlyList<string> _excluded = [];
     private IReadOnlyList<string> _included = [];
 
@@ -34,14 +34,14 @@ public abstract class ReplaceField(bool isKey) : DataTransform(isKey)
                 throw new ConfigException(Renames, pair, "A renaming has the form old:new");
             }
 
-            _names[oldName] = newName;
+            _renames[oldName] = newName;
         }
     }
 
     public override ConnectRecord Apply(ConnectRecord record)
     {
-        var schema = SchemaOf(record);
-        var data = DataOf(record);
+        var schema = GetSchema(record);
+        var data = GetData(record);
         if (data is null)
         {
             return record;
@@ -56,43 +56,43 @@ public abstract class ReplaceField(bool isKey) : DataTransform(isKey)
                 {
                     map[key] = value;
                 }
-                else if (IsCached(name))
+                else if (IsKept(name))
                 {
-                    map[NameOf(name)] = value;
+                    map[GetOutputName(name)] = value;
                 }
             }
 
-            return With(record, null, map);
+            return ReplaceData(record, null, map);
         }
 
         var input = AsStruct(data, Purpose);
-        var result = new Struct(Derive(schema, CreateOutputSchema));
+        var result = new Struct(DeriveSchema(schema, CreateOutputSchema));
         for (var i = 0; i < schema.Fields.Count; i++)
         {
-            if (IsCached(schema.Fields[i].Name))
+            if (IsKept(schema.Fields[i].Name))
             {
-                result[NameOf(schema.Fields[i].Name)] = ValueOf(input, i);
+                result[GetOutputName(schema.Fields[i].Name)] = GetFieldValue(input, i);
             }
         }
 
-        return With(record, result.Schema, result);
+        return ReplaceData(record, result.Schema, result);
     }
 
     private Schema CreateOutputSchema(Schema input)
     {
         var fields = input.Fields
-            .Where(field => IsCached(field.Name))
-            .Select(field => field with { Name = NameOf(field.Name) });
+            .Where(field => IsKept(field.Name))
+            .Select(field => field with { Name = GetOutputName(field.Name) });
         return input with { Fields = [.. fields] };
     }
 
-    private bool IsCached(string name)
+    private bool IsKept(string name)
     {
         var isIncluded = _included.Count == 0 || _included.Contains(name);
         return isIncluded && !_excluded.Contains(name);
     }
 
-    private string NameOf(string name) => _names.GetValueOrDefault(name, name);
+    private string GetOutputName(string name) => _renames.GetValueOrDefault(name, name);
 }
 
 /// <summary>For keys.</summary>

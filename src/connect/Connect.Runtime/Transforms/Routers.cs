@@ -24,7 +24,7 @@ public sealed class RegexRouter : Transform
     public override void Start(ConfigValues config)
     {
         _pattern = new TopicPattern(config.GetString(Pattern));
-        _replace = _pattern.Replace(config.GetString(Replacement));
+        _replace = _pattern.CreateReplacer(config.GetString(Replacement));
     }
 
     public override ConnectRecord Apply(ConnectRecord record) =>
@@ -38,8 +38,8 @@ public sealed class TimestampRouter : Transform
     private const string TopicFormat = "topic.format";
     private const string TimestampFormat = "timestamp.format";
 
-    private string _topic = "";
-    private TimeFormat _time = new("yyyyMMdd");
+    private string _topicFormat = "";
+    private TimeFormat _timeFormat = new("yyyyMMdd");
 
     public override ConfigDefinition Config { get; } =
     [
@@ -57,8 +57,8 @@ public sealed class TimestampRouter : Transform
 
     public override void Start(ConfigValues config)
     {
-        _topic = config.GetString(TopicFormat);
-        _time = new TimeFormat(config.GetString(TimestampFormat));
+        _topicFormat = config.GetString(TopicFormat);
+        _timeFormat = new TimeFormat(config.GetString(TimestampFormat));
     }
 
     public override ConnectRecord Apply(ConnectRecord record)
@@ -66,8 +66,8 @@ public sealed class TimestampRouter : Transform
         var time = record.Timestamp ?? throw new DataException($"A record of the topic {record.Topic} has no timestamp to be routed by.");
         return record with
         {
-            Topic = _topic.Replace("${topic}", record.Topic, StringComparison.Ordinal)
-                .Replace("${timestamp}", _time.Format(time.UtcDateTime), StringComparison.Ordinal)
+            Topic = _topicFormat.Replace("${topic}", record.Topic, StringComparison.Ordinal)
+                .Replace("${timestamp}", _timeFormat.Format(time.UtcDateTime), StringComparison.Ordinal)
         };
     }
 }

@@ -31,8 +31,8 @@ public abstract class SetSchemaMetadata(bool isKey) : DataTransform(isKey)
 
     public override ConnectRecord Apply(ConnectRecord record)
     {
-        var schema = SchemaOf(record);
-        var data = DataOf(record);
+        var schema = GetSchema(record);
+        var data = GetData(record);
         if (schema is null)
         {
             if (data is not null)
@@ -44,19 +44,19 @@ public abstract class SetSchemaMetadata(bool isKey) : DataTransform(isKey)
             return record;
         }
 
-        var outputSchema = Derive(schema, old => old with { Name = _name ?? old.Name, Version = _version ?? old.Version });
+        var outputSchema = DeriveSchema(schema, old => old with { Name = _name ?? old.Name, Version = _version ?? old.Version });
         if (data is not Struct input)
         {
-            return With(record, outputSchema, data);
+            return ReplaceData(record, outputSchema, data);
         }
 
         var result = new Struct(outputSchema);
         for (var i = 0; i < schema.Fields.Count; i++)
         {
-            result[schema.Fields[i].Name] = ValueOf(input, i);
+            result[schema.Fields[i].Name] = GetFieldValue(input, i);
         }
 
-        return With(record, outputSchema, result);
+        return ReplaceData(record, outputSchema, result);
     }
 }
 

@@ -14,7 +14,7 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
     /// <summary>Stands for nanoseconds, which are shorter than a tick.</summary>
     private const long NanosecondUnit = 0;
 
-    private static readonly Dictionary<string, long> TicksOf = new(StringComparer.OrdinalIgnoreCase)
+    private static readonly Dictionary<string, long> TicksByUnit = new(StringComparer.OrdinalIgnoreCase)
     {
         ["seconds"] = TimeSpan.TicksPerSecond,
         ["milliseconds"] = TimeSpan.TicksPerMillisecond,
@@ -49,7 +49,7 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
             ConfigType.String,
             "The unit in which times are read from numbers and written as numbers, counted from 1970.")
         {
-            Default = "milliseconds", Importance = ConfigImportance.Low, AllowedValues = [.. TicksOf.Keys],
+            Default = "milliseconds", Importance = ConfigImportance.Low, AllowedValues = [.. TicksByUnit.Keys],
         },
         ReplaceNullKey,
     ];
@@ -59,7 +59,7 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
         base.Start(config);
         _field = config.GetString(Name);
         _target = config.GetString(Target).ToLowerInvariant();
-        _ticksPerUnit = TicksOf[config.GetString(Precision)];
+        _ticksPerUnit = TicksByUnit[config.GetString(Precision)];
         _format = config.Find(TextFormat) is { Length: > 0 } format ? new TimeFormat(format) : null;
         if (_target == "string" && _format is null)
         {
@@ -69,8 +69,8 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
 
     public override ConnectRecord Apply(ConnectRecord record)
     {
-        var schema = SchemaOf(record);
-        var data = DataOf(record);
+        var schema = GetSchema(record);
+        var data = GetData(record);
         if (schema is null && data is null)
         {
             return record;
@@ -78,21 +78,21 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
 
         if (_field.Length == 0)
         {
-            var targetSchema = schema is null ? null : Derive(schema, TargetOf);
-            return With(record, targetSchema, Converted(schema, data));
+            var targetSchema = schema is null ? null : DeriveSchema(schema, GetTargetSchema);
+            return ReplaceData(record, targetSchema, ConvertValue(schema, data));
         }
 
         if (schema is null)
         {
             var map = AsMap(data, Purpose).ToDictionary();
             map[_field] = ConvertField(null, map.GetValueOrDefault(_field));
-            return With(record, null, map);
+            return ReplaceData(record, null, map);
         }
 
-        var outputSchema = Derive(schema, old => old with { Fields = [.. old.Fields.Select(RetypeIfSelected)] });
+        var outputSchema = DeriveSchema(schema, old => old with { Fields = [.. old.Fields.Select(RetypeIfSelected)] });
         if (data is null)
         {
-            return With(record, outputSchema, null);
+            return ReplaceData(record, outputSchema, null);
         }
 
         var input = AsStruct(data, Purpose);
@@ -100,29 +100,29 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
         for (var i = 0; i < schema.Fields.Count; i++)
         {
             var field = schema.Fields[i];
-            var value = ValueOf(input, i);
+            var value = GetFieldValue(input, i);
             result[field.Name] = field.Name == _field ? ConvertField(field.Schema, value) : value;
         }
 
-        return With(record, outputSchema, result);
+        return ReplaceData(record, outputSchema, result);
     }
 
     private Field RetypeIfSelected(Field field) =>
-        field.Name == _field ? field with { Schema = TargetOf(field.Schema) } : field;
+        field.Name == _field ? field with { Schema = GetTargetSchema(field.Schema) } : field;
 
     private object? ConvertField(Schema? schema, object? value)
     {
         try
         {
-            return Converted(schema, value);
+            return ConvertValue(schema, value);
         }
         catch (DataException e)
         {
-            throw InField(_field, e);
+            throw CreateFieldError(_field, e);
         }
     }
 
-    private Schema TargetOf(Schema old)
+    private Schema GetTargetSchema(Schema old)
     {
         var holdsTime = old.Name is LogicalTypes.Timestamp or LogicalTypes.Date or LogicalTypes.Time
             || old.Type is SchemaType.String or SchemaType.Int64;
@@ -143,7 +143,7 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
     }
 
     /// <summary>Truncates to milliseconds, the precision of Connect's times.</summary>
-    private DateTime OfUnix(long number)
+    private DateTime FromUnixTime(long number)
     {
         try
         {
@@ -172,7 +172,7 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
     }
 
     /// <summary>Converts a time that no <see cref="DateTime"/> holds.</summary>
-    private object Converted(WideTime time) => _target switch
+    private object ConvertWideTime(WideTime time) => _target switch
     {
         "string" => throw new DataException($"A format writes only the years 1 to 9999, and not {time}. The transform Cast writes all."),
         "unix" => ToUnixTime(time.Ticks),
@@ -182,7 +182,7 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
         _ => time.ToTimestamp(),
     };
 
-    private object? Converted(Schema? schema, object? value)
+    private object? ConvertValue(Schema? schema, object? value)
     {
         if (value is null)
         {
@@ -191,7 +191,7 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
 
         if (WideTime.Of(schema, value) is { FitsDateTime: false } wide)
         {
-            return Converted(wide);
+            return ConvertWideTime(wide);
         }
 
         var time = value switch
@@ -200,7 +200,7 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
             DateOnly date => date.ToDateTime(TimeOnly.MinValue, DateTimeKind.Utc),
             TimeOnly timeOfDay => DateTime.UnixEpoch.Add(timeOfDay.ToTimeSpan()),
             LogicalTypes.EndOfDay when schema?.Name == LogicalTypes.Time => DateTime.UnixEpoch.AddDays(1),
-            long number => OfUnix(number),
+            long number => FromUnixTime(number),
             string text when _format is not null => _format.Parse(text),
             string => throw new DataException("A text is read with the setting 'format', which is missing."),
             _ => throw new DataException($"A {value.GetType().Name} cannot be read as a time."),

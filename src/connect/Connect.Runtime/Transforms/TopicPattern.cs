@@ -8,7 +8,7 @@ namespace Milena.Connect.Runtime.Transforms;
 /// <exception cref="FormatException">The pattern is invalid.</exception>
 internal sealed class TopicPattern(string pattern)
 {
-    private readonly RegularExpression _whole = new(pattern, RegexDialect.Java, isWhole: true);
+    private readonly RegularExpression _wholeNameRegex = new(pattern, RegexDialect.Java, isWhole: true);
 
     /// <summary>For <see cref="ConfigKey.FindProblem"/>.</summary>
     public static string? FindProblem(object pattern)
@@ -26,11 +26,11 @@ internal sealed class TopicPattern(string pattern)
 
     /// <summary>Whether the pattern matches the whole name.</summary>
     /// <exception cref="DataException">The pattern takes too long.</exception>
-    public bool IsMatch(string topic) => InTime(topic, () => _whole.IsMatch(topic));
+    public bool IsMatch(string topic) => TranslateTimeout(topic, () => _wholeNameRegex.IsMatch(topic));
 
     /// <summary>Creates a function that replaces the first match.</summary>
     /// <exception cref="ConfigException">The replacement is invalid.</exception>
-    public Func<string, string> Replace(string replacement)
+    public Func<string, string> CreateReplacer(string replacement)
     {
         var regex = new RegularExpression(pattern, RegexDialect.Java);
         try
@@ -43,10 +43,10 @@ internal sealed class TopicPattern(string pattern)
             throw new ConfigException("replacement", replacement, e.Message);
         }
 
-        return topic => InTime(topic, () => regex.Replace(topic, match => regex.Expand(replacement, match), count: 1));
+        return topic => TranslateTimeout(topic, () => regex.Replace(topic, match => regex.Expand(replacement, match), count: 1));
     }
 
-    private T InTime<T>(string topic, Func<T> match)
+    private T TranslateTimeout<T>(string topic, Func<T> match)
     {
         try
         {

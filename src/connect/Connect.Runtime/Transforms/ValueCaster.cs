@@ -40,13 +40,13 @@ internal static class ValueCaster
 
     private static object ConvertValue(SchemaType type, object value) => type switch
     {
-        SchemaType.Int8 => unchecked((sbyte)IntOf(value)),
-        SchemaType.Int16 => unchecked((short)IntOf(value)),
-        SchemaType.Int32 => IntOf(value),
-        SchemaType.Int64 => LongOf(value),
-        SchemaType.Float32 => (float)DoubleOf(value),
-        SchemaType.Float64 => DoubleOf(value),
-        SchemaType.Boolean => LongOf(value) != 0,
+        SchemaType.Int8 => unchecked((sbyte)ToInt32(value)),
+        SchemaType.Int16 => unchecked((short)ToInt32(value)),
+        SchemaType.Int32 => ToInt32(value),
+        SchemaType.Int64 => ToInt64(value),
+        SchemaType.Float32 => (float)ToDouble(value),
+        SchemaType.Float64 => ToDouble(value),
+        SchemaType.Boolean => ToInt64(value) != 0,
         SchemaType.String when value is Struct or IReadOnlyList<object?> or IReadOnlyDictionary<object, object?> =>
             throw new DataException($"A {value.GetType().Name} cannot be cast to a text."),
         SchemaType.String => JavaText.Of(value),
@@ -54,13 +54,13 @@ internal static class ValueCaster
     };
 
     /// <summary>Floating-point numbers saturate at the limits of int; integers lose their high bits.</summary>
-    private static int IntOf(object value) => value switch
+    private static int ToInt32(object value) => value switch
     {
-        float or double => int.CreateSaturating(LongOf(value)),
-        _ => unchecked((int)LongOf(value)),
+        float or double => int.CreateSaturating(ToInt64(value)),
+        _ => unchecked((int)ToInt64(value)),
     };
 
-    private static long LongOf(object value) => value switch
+    private static long ToInt64(object value) => value switch
     {
         bool flag => flag ? 1 : 0,
         float or double => long.CreateSaturating(Convert.ToDouble(value, CultureInfo.InvariantCulture)),
@@ -75,10 +75,10 @@ internal static class ValueCaster
     private static BigInteger GetIntegerPart(BigDecimal number) =>
         number.Scale > 0 ? number.Unscaled / BigInteger.Pow(10, number.Scale) : number.WithScale(0).Unscaled;
 
-    private static double DoubleOf(object value) => value switch
+    private static double ToDouble(object value) => value switch
     {
         float or double => Convert.ToDouble(value, CultureInfo.InvariantCulture),
         BigDecimal number => double.Parse(number.ToString(), CultureInfo.InvariantCulture),
-        _ => LongOf(value),
+        _ => ToInt64(value),
     };
 }

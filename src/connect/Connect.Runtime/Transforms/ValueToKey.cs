@@ -35,10 +35,10 @@ public sealed class ValueToKey() : DataTransform(isKey: false)
         }
 
         var value = AsStruct(record.Value, Purpose);
-        var key = new Struct(Derive(schema, CreateKeySchema));
+        var key = new Struct(DeriveSchema(schema, CreateKeySchema));
         foreach (var field in _fields)
         {
-            key[field] = ValueOf(value, schema.IndexOf(field));
+            key[field] = GetFieldValue(value, schema.IndexOf(field));
         }
 
         return record with { KeySchema = key.Schema, Key = key };

@@ -26,8 +26,8 @@ public static class ConnectMetrics
         Meter.CreateUpDownCounter<int>($"{Worker}connector-count", "{connector}", "Connectors that this worker runs.");
     private static readonly UpDownCounter<int> Tasks =
         Meter.CreateUpDownCounter<int>($"{Worker}task-count", "{task}", "Tasks that this worker runs.");
-    private static readonly (Counter<long> Attempts, Counter<long> Successes, Counter<long> Failures) ConnectorStarts = StartsOf("connector");
-    private static readonly (Counter<long> Attempts, Counter<long> Successes, Counter<long> Failures) TaskStarts = StartsOf("task");
+    private static readonly (Counter<long> Attempts, Counter<long> Successes, Counter<long> Failures) ConnectorStarts = CreateStartCounters("connector");
+    private static readonly (Counter<long> Attempts, Counter<long> Successes, Counter<long> Failures) TaskStarts = CreateStartCounters("task");
 
     private static readonly Histogram<int> BatchSize =
         Meter.CreateHistogram<int>($"{Task}batch-size", "{record}", "Records that a plug-in gave or got at once.");
@@ -36,16 +36,16 @@ public static class ConnectMetrics
     private static readonly Counter<long> FailedCommits =
         Meter.CreateCounter<long>($"{Task}offset-commit-failure-total", "{commit}", "Offsets that could not be stored, and are tried again.");
 
-    private static readonly Counter<long> Polled =
+    private static readonly Counter<long> PolledRecords =
         Meter.CreateCounter<long>($"{Source}source-record-poll-total", "{record}", "Records that a source gave, before transforms.");
-    private static readonly Counter<long> Written =
+    private static readonly Counter<long> WrittenRecords =
         Meter.CreateCounter<long>($"{Source}source-record-write-total", "{record}", "Records of a source that were sent to their topics.");
     private static readonly Histogram<double> PollTime =
         Meter.CreateHistogram<double>($"{Source}poll-batch-time-ms", "ms", "The time that a source took for a batch.");
 
-    private static readonly Counter<long> Read =
+    private static readonly Counter<long> ReadRecords =
         Meter.CreateCounter<long>($"{Sink}sink-record-read-total", "{record}", "Records that were read for a sink, before transforms.");
-    private static readonly Counter<long> Put = Meter.CreateCounter<long>($"{Sink}sink-record-send-total", "{record}", "Records that a sink took.");
+    private static readonly Counter<long> PutRecords = Meter.CreateCounter<long>($"{Sink}sink-record-send-total", "{record}", "Records that a sink took.");
     private static readonly Histogram<double> PutTime =
         Meter.CreateHistogram<double>($"{Sink}put-batch-time-ms", "ms", "The time that a sink took for a batch.");
 
@@ -53,86 +53,86 @@ public static class ConnectMetrics
         $"{Errors}total-record-errors", "{error}", "Errors while records were handled, those among them that a retry fixed.");
     private static readonly Counter<long> RecordFailures =
         Meter.CreateCounter<long>($"{Errors}total-record-failures", "{record}", "Records that could not be handled.");
-    private static readonly Counter<long> Skipped =
+    private static readonly Counter<long> SkippedRecords =
         Meter.CreateCounter<long>($"{Errors}total-records-skipped", "{record}", "Records that were passed over.");
     private static readonly Counter<long> Retries = Meter.CreateCounter<long>($"{Errors}total-retries", "{try}", "Tries after the first one.");
-    private static readonly Counter<long> Logged =
+    private static readonly Counter<long> LoggedErrors =
         Meter.CreateCounter<long>($"{Errors}total-errors-logged", "{error}", "Records that were passed over and logged.");
     private static readonly Counter<long> DeadLetters =
         Meter.CreateCounter<long>($"{Errors}deadletterqueue-produce-requests", "{record}", "Records for the topic of dead letters.");
-    private static readonly Counter<long> LostLetters =
+    private static readonly Counter<long> DeadLetterFailures =
         Meter.CreateCounter<long>($"{Errors}deadletterqueue-produce-failures", "{flush}", "Failures to write to the topic of dead letters.");
 
     internal static void CountJob(JobId job, int change)
     {
         var counter = job.Task is null ? Connectors : Tasks;
-        counter.Add(change, Of(job.Connector, null));
+        counter.Add(change, CreateTags(job.Connector, null));
     }
 
     internal static void CountStartAttempt(JobId job)
     {
         var starts = job.Task is null ? ConnectorStarts : TaskStarts;
-        starts.Attempts.Add(1, Of(job.Connector, null));
+        starts.Attempts.Add(1, CreateTags(job.Connector, null));
     }
 
     internal static void CountStartResult(JobId job, bool hasFailed)
     {
         var starts = job.Task is null ? ConnectorStarts : TaskStarts;
         var counter = hasFailed ? starts.Failures : starts.Successes;
-        counter.Add(1, Of(job.Connector, null));
+        counter.Add(1, CreateTags(job.Connector, null));
     }
 
     internal static void RecordPoll(TaskSetup task, int records, TimeSpan took)
     {
-        var tags = Of(task.Connector, task.Index);
-        Polled.Add(records, tags);
+        var tags = CreateTags(task.Connector, task.Index);
+        PolledRecords.Add(records, tags);
         BatchSize.Record(records, tags);
         PollTime.Record(took.TotalMilliseconds, tags);
     }
 
-    internal static void CountWritten(TaskSetup task) => Written.Add(1, Of(task.Connector, task.Index));
+    internal static void CountWritten(TaskSetup task) => WrittenRecords.Add(1, CreateTags(task.Connector, task.Index));
 
-    internal static void CountRead(TaskSetup task, int records) => Read.Add(records, Of(task.Connector, task.Index));
+    internal static void CountRead(TaskSetup task, int records) => ReadRecords.Add(records, CreateTags(task.Connector, task.Index));
 
     internal static void RecordPut(TaskSetup task, int records, TimeSpan took)
     {
-        var tags = Of(task.Connector, task.Index);
-        Put.Add(records, tags);
+        var tags = CreateTags(task.Connector, task.Index);
+        PutRecords.Add(records, tags);
         BatchSize.Record(records, tags);
         PutTime.Record(took.TotalMilliseconds, tags);
     }
 
-    internal static void RecordCommitted(TaskSetup task, TimeSpan took) => CommitTime.Record(took.TotalMilliseconds, Of(task.Connector, task.Index));
+    internal static void RecordCommitted(TaskSetup task, TimeSpan took) => CommitTime.Record(took.TotalMilliseconds, CreateTags(task.Connector, task.Index));
 
-    internal static void RecordCommitFailed(TaskSetup task) => FailedCommits.Add(1, Of(task.Connector, task.Index));
+    internal static void RecordCommitFailed(TaskSetup task) => FailedCommits.Add(1, CreateTags(task.Connector, task.Index));
 
     internal static void CountRetry(TaskSetup task)
     {
-        var tags = Of(task.Connector, task.Index);
+        var tags = CreateTags(task.Connector, task.Index);
         RecordErrors.Add(1, tags);
         Retries.Add(1, tags);
     }
 
     internal static void RecordFailed(TaskSetup task, bool isSkipped)
     {
-        var tags = Of(task.Connector, task.Index);
+        var tags = CreateTags(task.Connector, task.Index);
         RecordErrors.Add(1, tags);
         RecordFailures.Add(1, tags);
-        Skipped.Add(isSkipped ? 1 : 0, tags);
+        SkippedRecords.Add(isSkipped ? 1 : 0, tags);
     }
 
-    internal static void CountLogged(TaskSetup task) => Logged.Add(1, Of(task.Connector, task.Index));
+    internal static void CountLogged(TaskSetup task) => LoggedErrors.Add(1, CreateTags(task.Connector, task.Index));
 
-    internal static void CountDeadLetter(TaskSetup task) => DeadLetters.Add(1, Of(task.Connector, task.Index));
+    internal static void CountDeadLetter(TaskSetup task) => DeadLetters.Add(1, CreateTags(task.Connector, task.Index));
 
-    internal static void CountLostLetter(TaskSetup task) => LostLetters.Add(1, Of(task.Connector, task.Index));
+    internal static void CountDeadLetterFailure(TaskSetup task) => DeadLetterFailures.Add(1, CreateTags(task.Connector, task.Index));
 
-    private static (Counter<long> Attempts, Counter<long> Successes, Counter<long> Failures) StartsOf(string jobKind) => (
+    private static (Counter<long> Attempts, Counter<long> Successes, Counter<long> Failures) CreateStartCounters(string jobKind) => (
         Meter.CreateCounter<long>($"{Worker}{jobKind}-startup-attempts-total", "{start}", $"Starts of a {jobKind}."),
         Meter.CreateCounter<long>($"{Worker}{jobKind}-startup-success-total", "{start}", $"Starts of a {jobKind} that succeeded."),
         Meter.CreateCounter<long>($"{Worker}{jobKind}-startup-failure-total", "{start}", $"Starts of a {jobKind} that failed."));
 
-    private static TagList Of(string connector, int? task)
+    private static TagList CreateTags(string connector, int? task)
     {
         var tags = new TagList { { "connector", connector } };
         if (task is { } index)

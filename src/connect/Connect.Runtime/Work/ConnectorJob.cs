@@ -10,7 +10,7 @@ namespace Milena.Connect.Runtime;
 internal sealed partial class ConnectorJob : IJob, IConnectorContext
 {
     private readonly ConnectorConfig _config;
-    private readonly WorkerDependencies _parts;
+    private readonly WorkerDependencies _dependencies;
     private readonly ConnectStore _store;
     private readonly Connector _connector;
     private readonly IReadOnlyDictionary<string, string?> _settings;
@@ -18,23 +18,23 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
     private readonly TaskCompletionSource _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _abandoning = new();
     private readonly DropLog _drops;
-    private readonly TimeSpan _grace;
+    private readonly TimeSpan _shutdownTimeout;
     private readonly bool _writesInTransactions;
 
     /// <exception cref="ConfigException">There is no such connector, or a setting is missing or wrong.</exception>
     public ConnectorJob(ConnectorConfig config, WorkerDependencies parts, ConnectStore store)
     {
         _config = config;
-        _parts = parts;
+        _dependencies = parts;
         _store = store;
         var job = new JobId(config.Name, null);
         parts.Secrets.Set(job, new ConnectorSecrets(config.Settings, parts).CreateRedactor());
         _settings = parts.Resolve(config.Settings);
-        _grace = WorkerTimes.GraceOf(parts.WorkerSettings);
-        var plugin = ConnectorSettings.PluginOf(config.Name, _settings, parts.Plugins);
+        _shutdownTimeout = WorkerTimes.ReadShutdownTimeout(parts.WorkerSettings);
+        var plugin = ConnectorSettings.GetConnectorPlugin(config.Name, _settings, parts.Plugins);
         _connector = plugin.Create<Connector>();
         _writesInTransactions = plugin.Kind == PluginKind.Source && ExactlyOnce.IsEnabled(parts.WorkerSettings);
-        Logger = parts.Secrets.Guard(job, parts.Logs.CreateLogger($"Milena.Connect.{config.Name}"));
+        Logger = parts.Secrets.CreateRedactingLogger(job, parts.Logs.CreateLogger($"Milena.Connect.{config.Name}"));
         _drops = new DropLog(job, parts, Logger);
     }
 
@@ -52,9 +52,9 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
         }
     }
 
-    public void Tell(string subject, string? sentence) => _parts.SetNote(new JobId(_config.Name, null), subject, sentence, isFailure: false);
+    public void Tell(string subject, string? sentence) => _dependencies.SetNote(new JobId(_config.Name, null), subject, sentence, isFailure: false);
 
-    public void TellTrouble(string subject, string? sentence) => _parts.SetNote(new JobId(_config.Name, null), subject, sentence, isFailure: true);
+    public void TellTrouble(string subject, string? sentence) => _dependencies.SetNote(new JobId(_config.Name, null), subject, sentence, isFailure: true);
 
     public void ReportDropped(string position, string cause, long count = 1) => _drops.Add(new DropCause(cause, Position: position), count);
 
@@ -64,31 +64,31 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
 
     public async Task RunAsync(Action started, CancellationToken stopping)
     {
-        await using var _ = stopping.Register(() => _abandoning.CancelAfter(_grace));
+        await using var _ = stopping.Register(() => _abandoning.CancelAfter(_shutdownTimeout));
         CheckFolders();
         ReportUnknownKeys();
         // Tasks wait for the fencing. Do it here too, in case the worker that divided the work was killed before it fenced.
-        await FenceAsync(stopping);
-        await CallAsync(async () => await _connector.StartAsync(this, _connector.Config.Parse(_settings), stopping));
+        await FenceZombieTasksAsync(stopping);
+        await CallPluginAsync(async () => await _connector.StartAsync(this, _connector.Config.Parse(_settings), stopping));
         started();
         while (true)
         {
             var requestOrFailure = await Task.WhenAny(_newTasks.WaitAsync(stopping), _failed.Task);
             await requestOrFailure;
-            await DivideAsync(stopping);
+            await UpdateTaskConfigsAsync(stopping);
         }
     }
 
     public async ValueTask DisposeAsync()
     {
-        _abandoning.CancelAfter(_grace);
+        _abandoning.CancelAfter(_shutdownTimeout);
         try
         {
-            await CallAsync(async () => await _connector.DisposeAsync());
+            await CallPluginAsync(async () => await _connector.DisposeAsync());
         }
         catch (OperationCanceledException)
         {
-            DoesNotEnd(Logger, _config.Name, _grace);
+            DoesNotEnd(Logger, _config.Name, _shutdownTimeout);
         }
 
         _newTasks.Dispose();
@@ -98,11 +98,11 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
     /// <summary>
     /// Calls the plug-in on a thread that it may block. A call that never returns blocks neither the connector's stop nor the worker's rebalance.
     /// </summary>
-    private Task CallAsync(Func<Task> call) => ServiceThreads.Run(call, CancellationToken.None).WaitAsync(_abandoning.Token);
+    private Task CallPluginAsync(Func<Task> call) => ServiceThreads.Run(call, CancellationToken.None).WaitAsync(_abandoning.Token);
 
     private void CheckFolders()
     {
-        var warning = _parts.Folders?.CheckStart(_connector, _settings);
+        var warning = _dependencies.Folders?.CheckStart(_connector, _settings);
         Tell("allowed folders", warning);
         if (warning is not null)
         {
@@ -112,20 +112,20 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
 
     private void ReportUnknownKeys()
     {
-        var warnings = ConnectorKeys.Check(_connector, _settings, _parts.Plugins, _parts.WorkerSettings).Select(warning => warning.Message).ToList();
+        var warnings = ConnectorKeys.Check(_connector, _settings, _dependencies.Plugins, _dependencies.WorkerSettings).Select(warning => warning.Message).ToList();
         warnings.ForEach(warning => IgnoresSetting(Logger, _config.Name, warning));
         Tell(ConnectorKeys.Subject, warnings.Count == 0 ? null : string.Join(' ', warnings));
     }
 
-    private async Task DivideAsync(CancellationToken stopping)
+    private async Task UpdateTaskConfigsAsync(CancellationToken stopping)
     {
         var common = ConnectorSettings.Common.Parse(_settings);
         var maxTasks = common.GetInt(ConnectorSettings.MaxTasks);
         IReadOnlyList<IReadOnlyDictionary<string, string?>> tasks = [];
-        await CallAsync(async () =>
+        await CallPluginAsync(async () =>
         {
             var taskSettings = await _connector.DivideAsync(maxTasks, stopping);
-            tasks = [.. taskSettings.Select(WithoutSecrets)];
+            tasks = [.. taskSettings.Select(RestoreSecretReferences)];
         });
         if (tasks.Count > maxTasks && common.GetBoolean(ConnectorSettings.EnforceMax))
         {
@@ -141,20 +141,20 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
 
         // Tasks also read the connector's settings, so write the tasks after every change of these, which restarts them.
         var haveSettingsChanged = stored.TasksVersion < stored.Version;
-        if (haveSettingsChanged || !AreEqual(stored.Tasks, tasks))
+        if (haveSettingsChanged || !AreTasksEqual(stored.Tasks, tasks))
         {
-            await _store.WriteConfigsAsync(ConfigReplay.Tasks(_config.Name, tasks), stopping);
-            await FenceAsync(stopping);
+            await _store.WriteConfigsAsync(ConfigReplay.CreateTaskRecords(_config.Name, tasks), stopping);
+            await FenceZombieTasksAsync(stopping);
         }
     }
 
-    private Task FenceAsync(CancellationToken stopping) =>
-        _writesInTransactions ? _parts.Fence!.FenceAsync(_config.Name, always: false, stopping) : Task.CompletedTask;
+    private Task FenceZombieTasksAsync(CancellationToken stopping) =>
+        _writesInTransactions ? _dependencies.Fence!.FenceAsync(_config.Name, always: false, stopping) : Task.CompletedTask;
 
     /// <summary>
     /// Most connectors copy their settings into those of their tasks. The topic gets the references to secrets, and not the secrets.
     /// </summary>
-    private Dictionary<string, string?> WithoutSecrets(IReadOnlyDictionary<string, string?> task)
+    private Dictionary<string, string?> RestoreSecretReferences(IReadOnlyDictionary<string, string?> task)
     {
         var result = new Dictionary<string, string?>();
         foreach (var (name, value) in task)
@@ -175,7 +175,7 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
     [LoggerMessage(Level = LogLevel.Warning, Message = "The connector {Connector} is not confined: {Warning}")]
     private static partial void IsNotConfined(ILogger log, string connector, string warning);
 
-    private static bool AreEqual(
+    private static bool AreTasksEqual(
         ImmutableArray<ImmutableSortedDictionary<string, string?>> old, IReadOnlyList<IReadOnlyDictionary<string, string?>> tasks) =>
         old.Length == tasks.Count && old.Zip(tasks).All(pair => AreSettingsEqual(pair.First, pair.Second));
 

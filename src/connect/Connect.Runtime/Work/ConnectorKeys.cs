@@ -17,10 +17,10 @@ public static class ConnectorKeys
     private const int MaxWarnings = 50;
 
     /// <summary>The last three are in responses, which users save and send again.</summary>
-    private static readonly string[] OfRequest = ["name", "config", "initial_state", "tasks", "type", "warnings"];
+    private static readonly string[] RequestMembers = ["name", "config", "initial_state", "tasks", "type", "warnings"];
 
     /// <summary>Configurations from Java's connectors have these. They are about licences and classes, so nothing is lost without them.</summary>
-    private static readonly string[] OfJava = ["confluent.license", "confluent.topic.*", "task.class"];
+    private static readonly string[] JavaOnlyKeys = ["confluent.license", "confluent.topic.*", "task.class"];
 
     private static readonly (string Name, PluginKind Kind, string Default)[] Converters =
     [
@@ -38,7 +38,7 @@ public static class ConnectorKeys
     /// <summary>A warning for each member beside <c>config</c> that a request to create a connector does not have.</summary>
     public static IEnumerable<ConfigProblem> CheckRequest(JsonElement request)
     {
-        var unknownMembers = request.EnumerateObject().Select(member => member.Name).Except(OfRequest);
+        var unknownMembers = request.EnumerateObject().Select(member => member.Name).Except(RequestMembers);
         return unknownMembers.Take(MaxWarnings).Select(CreateMemberWarning);
     }
 
@@ -46,7 +46,7 @@ public static class ConnectorKeys
     internal static IReadOnlyList<ConfigProblem> Check(
         Connector connector, IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins, IReadOnlyDictionary<string, string?> worker)
     {
-        var known = KeysOf(connector, settings, plugins, worker);
+        var known = CollectKnownKeys(connector, settings, plugins, worker);
         var inheritedConverters = Converters.Where(converter => settings.GetValueOrDefault(converter.Name) is null);
         var inheritedKeys = worker.Keys.Where(
             key => inheritedConverters.Any(converter => key.StartsWith($"{converter.Name}.", StringComparison.Ordinal)));
@@ -65,7 +65,7 @@ public static class ConnectorKeys
 
     private static ConfigProblem CreateMemberWarning(string name)
     {
-        var description = KnownKeys.Describe(name, Spelling.FindMistyped(name, OfRequest), "member");
+        var description = KnownKeys.Describe(name, Spelling.FindMistyped(name, RequestMembers), "member");
         return new ConfigProblem(KnownKeys.Shown(name), $"{description} A connector's settings stand within 'config'.");
     }
 
@@ -90,7 +90,7 @@ public static class ConnectorKeys
         return warning;
     }
 
-    private static KnownKeys KeysOf(
+    private static KnownKeys CollectKnownKeys(
         Connector connector, IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins, IReadOnlyDictionary<string, string?> worker)
     {
         var isSink = connector is SinkConnector;
@@ -100,7 +100,7 @@ public static class ConnectorKeys
         [
             .. connector.Config.Concat(ConnectorSettings.Common).Concat(runnerKeys).Select(key => key.Name),
             .. connector.OtherKeys,
-            .. OfJava,
+            .. JavaOnlyKeys,
             MirroredConnectors.Token,
             .. ClientKeys.Under(ClientSettings.ProducerPrefix, ClientSettings.ProducerKeys),
         ];
@@ -116,7 +116,7 @@ public static class ConnectorKeys
         foreach (var (name, kind, defaultClass) in Converters)
         {
             var (type, converterSettings) = RecordConverters.Find(name, defaultClass, settings, worker);
-            names.AddRange(ClientKeys.Under($"{name}.", KeysOfPlugin(plugins, kind, type, converterSettings)));
+            names.AddRange(ClientKeys.Under($"{name}.", ListPluginKeys(plugins, kind, type, converterSettings)));
         }
 
         foreach (var (list, kind, keys) in Steps)
@@ -125,7 +125,7 @@ public static class ConnectorKeys
             {
                 var stepSettings = settings.Under(prefix);
                 var type = stepSettings.GetValueOrDefault(TransformChain.Type);
-                var pluginKeys = type is null ? [] : KeysOfPlugin(plugins, kind, type, stepSettings);
+                var pluginKeys = type is null ? [] : ListPluginKeys(plugins, kind, type, stepSettings);
                 names.AddRange(ClientKeys.Under(prefix, [.. keys, .. pluginKeys]));
             }
         }
@@ -143,7 +143,7 @@ public static class ConnectorKeys
     }
 
     /// <summary>Any key counts as known for a plug-in that is missing or broken. That is an error already.</summary>
-    private static IEnumerable<string> KeysOfPlugin(PluginCatalog plugins, PluginKind kind, string type, IReadOnlyDictionary<string, string?> pluginSettings)
+    private static IEnumerable<string> ListPluginKeys(PluginCatalog plugins, PluginKind kind, string type, IReadOnlyDictionary<string, string?> pluginSettings)
     {
         try
         {

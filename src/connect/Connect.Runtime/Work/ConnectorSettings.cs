@@ -116,12 +116,12 @@ internal static class ConnectorSettings
     ];
 
     /// <exception cref="ConfigException">The settings name an unknown connector. The message lists the available ones.</exception>
-    public static Plugin PluginOf(string connector, IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins)
+    public static Plugin GetConnectorPlugin(string connector, IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins)
     {
         var name = settings.GetValueOrDefault(Class)
             ?? throw new ConfigException($"The settings of {connector} have no connector.class.");
         var version = settings.GetValueOrDefault(PluginVersion);
         return plugins.FindConnector(name, version)
-            ?? throw plugins.Missing(name, version, [PluginKind.Source, PluginKind.Sink], $"No connector class named {name} is installed.");
+            ?? throw plugins.CreateNotFoundError(name, version, [PluginKind.Source, PluginKind.Sink], $"No connector class named {name} is installed.");
     }
 }

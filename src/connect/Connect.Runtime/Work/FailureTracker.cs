@@ -9,7 +9,7 @@ internal sealed record Retrying(DateTimeOffset Since, string Reason, bool HasFai
 internal sealed class FailureTracker(StatusPublisher publisher, TimeProvider time)
 {
     /// <summary>A failure that passes sooner is not shown: one failed call is normal.</summary>
-    private static readonly TimeSpan Brief = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan DefaultReportDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>The subject of a job that has failed and restarts by itself. It outlasts the job's runs.</summary>
     /// <remarks>The worker's own subjects begin with a zero, so that no plug-in has the same.</remarks>
@@ -21,26 +21,26 @@ internal sealed class FailureTracker(StatusPublisher publisher, TimeProvider tim
     /// <summary>The subject of records that the brokers have not acknowledged.</summary>
     public const string Writes = "\0writes";
 
-    private const int MaxReason = 1000;
+    private const int MaxReasonLength = 1000;
 
     private readonly Lock _lock = new();
     private readonly Dictionary<JobId, Dictionary<string, TrackedFailure>> _jobs = [];
 
     /// <summary>Begins a failure, or changes its reason.</summary>
     /// <param name="reason">Null ends the failure.</param>
-    /// <param name="timeout">How long the failure must last before it is shown; null for <see cref="Brief"/>.</param>
+    /// <param name="timeout">How long the failure must last before it is shown; null for <see cref="DefaultReportDelay"/>.</param>
     public void Set(JobId job, string subject, string? reason, TimeSpan? timeout = null)
     {
         if (reason is null)
         {
-            End(job, subject);
+            EndFailure(job, subject);
             return;
         }
 
         reason = publisher.Secrets.Of(job).Hide(reason);
-        if (reason.Length > MaxReason)
+        if (reason.Length > MaxReasonLength)
         {
-            reason = reason[..MaxReason];
+            reason = reason[..MaxReasonLength];
         }
 
         lock (_lock)
@@ -55,13 +55,13 @@ internal sealed class FailureTracker(StatusPublisher publisher, TimeProvider tim
             {
                 failure = new TrackedFailure(time.GetUtcNow());
                 failures[subject] = failure;
-                failure.Timer = time.CreateTimer(_ => Lasts(job, failure), null, timeout ?? Brief, Timeout.InfiniteTimeSpan);
+                failure.Timer = time.CreateTimer(_ => ShowIfStillActive(job, failure), null, timeout ?? DefaultReportDelay, Timeout.InfiniteTimeSpan);
             }
 
             failure.Reason = reason;
             if (failure.IsShown)
             {
-                Show(job);
+                PublishRetrying(job);
             }
         }
     }
@@ -78,13 +78,13 @@ internal sealed class FailureTracker(StatusPublisher publisher, TimeProvider tim
 
             foreach (var subject in failures.Keys.Where(subject => subject != Restarts).ToList())
             {
-                End(job, subject);
+                EndFailure(job, subject);
                 publisher.SetNote(job, subject, null);
             }
         }
     }
 
-    private void End(JobId job, string subject)
+    private void EndFailure(JobId job, string subject)
     {
         lock (_lock)
         {
@@ -98,25 +98,25 @@ internal sealed class FailureTracker(StatusPublisher publisher, TimeProvider tim
 
                 if (failure.IsShown)
                 {
-                    Show(job);
+                    PublishRetrying(job);
                 }
             }
         }
     }
 
-    private void Lasts(JobId job, TrackedFailure failure)
+    private void ShowIfStillActive(JobId job, TrackedFailure failure)
     {
         lock (_lock)
         {
             if (_jobs.TryGetValue(job, out var failures) && failures.ContainsValue(failure))
             {
                 failure.IsShown = true;
-                Show(job);
+                PublishRetrying(job);
             }
         }
     }
 
-    private void Show(JobId job)
+    private void PublishRetrying(JobId job)
     {
         var failures = _jobs.GetValueOrDefault(job) ?? [];
         var oldestFirst = failures.Where(pair => pair.Value.IsShown).OrderBy(pair => pair.Value.Since).ToList();

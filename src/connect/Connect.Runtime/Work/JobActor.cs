@@ -12,22 +12,22 @@ internal sealed partial class JobActor : ReceiveActor
 
     private readonly JobId _id;
     private readonly StatusPublisher _publisher;
-    private readonly FailureTracker _problems;
+    private readonly FailureTracker _failureTracker;
     private readonly JobDrops _drops;
     private readonly ConnectOptions _options;
     private readonly ILogger _logger;
-    private JobSpec? _order;
+    private JobSpec? _spec;
     private Run? _run;
-    private int _failures;
+    private int _failureCount;
     private bool _isEnding;
-    private ICancelable? _retry;
-    private ICancelable? _probation;
+    private ICancelable? _retryTimer;
+    private ICancelable? _probationTimer;
 
     public JobActor(JobId id, StatusPublisher publisher, FailureTracker failures, JobDrops drops, ConnectOptions options, ILogger logger)
     {
         _id = id;
         _publisher = publisher;
-        _problems = failures;
+        _failureTracker = failures;
         _drops = drops;
         _options = options;
         _logger = new RedactingLogger(logger, text => publisher.Secrets.Of(id).Hide(text));
@@ -35,8 +35,8 @@ internal sealed partial class JobActor : ReceiveActor
         Receive<Restart>(OnRestartRequested);
         Receive<Started>(OnRunStarted);
         Receive<Proven>(OnProbationPassed);
-        Receive<Ended>(End);
-        Receive<Retry>(_ => Renew());
+        Receive<Ended>(OnRunEnded);
+        Receive<Retry>(_ => ReplaceRun());
         Receive<Finish>(_ => FinishJob());
     }
 
@@ -49,29 +49,29 @@ internal sealed partial class JobActor : ReceiveActor
     protected override void PostStop()
     {
         ConnectMetrics.CountJob(_id, -1);
-        _retry?.Cancel();
-        _probation?.Cancel();
+        _retryTimer?.Cancel();
+        _probationTimer?.Cancel();
         _drops.End(_id);
-        _problems.EndRun(_id);
-        _problems.Set(_id, FailureTracker.Restarts, null);
+        _failureTracker.EndRun(_id);
+        _failureTracker.Set(_id, FailureTracker.Restarts, null);
         if (_run is { } run)
         {
-            Stop(run);
+            CancelRun(run);
         }
     }
 
     private void OnJobSpec(JobSpec spec)
     {
-        var isNewVersion = _order?.Version != spec.Version;
-        _order = spec;
+        var isNewVersion = _spec?.Version != spec.Version;
+        _spec = spec;
         if (isNewVersion)
         {
-            StartOver();
+            ResetAndRestart();
         }
         else if (_run is { Job: { } job } run)
         {
             job.IsPaused = spec.IsPaused;
-            Show(run, run.HasStarted);
+            PublishRunState(run, run.HasStarted);
         }
     }
 
@@ -80,20 +80,20 @@ internal sealed partial class JobActor : ReceiveActor
         if (!restart.OnlyFailed || _run is null)
         {
             _publisher.Set(_id, PluginStatus.Restarting);
-            StartOver();
+            ResetAndRestart();
         }
     }
 
     private void OnRunStarted(Started started)
     {
         // The pause state may have changed since the run was created.
-        started.Run.Job!.IsPaused = _order!.IsPaused;
+        started.Run.Job!.IsPaused = _spec!.IsPaused;
         ConnectMetrics.CountStartResult(_id, hasFailed: false);
-        Show(started.Run, hasStarted: true);
-        if (_failures > 0)
+        PublishRunState(started.Run, hasStarted: true);
+        if (_failureCount > 0)
         {
-            _probation?.Cancel();
-            _probation = Context.System.Scheduler.ScheduleTellOnceCancelable(Probation, Self, new Proven(started.Run), Self);
+            _probationTimer?.Cancel();
+            _probationTimer = Context.System.Scheduler.ScheduleTellOnceCancelable(Probation, Self, new Proven(started.Run), Self);
         }
     }
 
@@ -101,7 +101,7 @@ internal sealed partial class JobActor : ReceiveActor
     {
         if (proven.Run == _run)
         {
-            _problems.Set(_id, FailureTracker.Restarts, null);
+            _failureTracker.Set(_id, FailureTracker.Restarts, null);
         }
     }
 
@@ -114,37 +114,37 @@ internal sealed partial class JobActor : ReceiveActor
         }
         else
         {
-            Stop(_run);
+            CancelRun(_run);
         }
     }
 
     /// <summary>Cancels a run. The plug-in's cancellation callbacks run on another thread, and may fail.</summary>
-    private void Stop(Run run) =>
+    private void CancelRun(Run run) =>
         run.Stopping.CancelAsync()
             .ContinueWith(ended => EndsWithError(_logger, ended.Exception!.GetBaseException(), _id), TaskContinuationOptions.OnlyOnFaulted);
 
     /// <summary>Restarts at a user's wish, and forgets earlier failures and recent drops.</summary>
-    private void StartOver()
+    private void ResetAndRestart()
     {
-        _failures = 0;
+        _failureCount = 0;
         _drops.ClearRecent(_id);
-        _problems.Set(_id, FailureTracker.Restarts, null);
-        Renew();
+        _failureTracker.Set(_id, FailureTracker.Restarts, null);
+        ReplaceRun();
     }
 
     /// <summary>Stops the current run, if any, and starts another.</summary>
-    private void Renew()
+    private void ReplaceRun()
     {
-        _retry?.Cancel();
+        _retryTimer?.Cancel();
         if (_run is { } old)
         {
             // The next run starts when this one has ended.
             old.IsReplaced = true;
-            Stop(old);
+            CancelRun(old);
             return;
         }
 
-        if (_isEnding || _order is not { } spec)
+        if (_isEnding || _spec is not { } spec)
         {
             return;
         }
@@ -153,10 +153,10 @@ internal sealed partial class JobActor : ReceiveActor
         var self = Self;
         _run = run;
         ConnectMetrics.CountStartAttempt(_id);
-        _ = RunAsync(spec, run, self);
+        _ = RunJobAsync(spec, run, self);
     }
 
-    private static async Task RunAsync(JobSpec spec, Run run, IActorRef self)
+    private static async Task RunJobAsync(JobSpec spec, Run run, IActorRef self)
     {
         Exception? failure = null;
         try
@@ -182,17 +182,17 @@ internal sealed partial class JobActor : ReceiveActor
         self.Tell(new Ended(run, failure));
     }
 
-    private void Show(Run run, bool hasStarted)
+    private void PublishRunState(Run run, bool hasStarted)
     {
         run.HasStarted = hasStarted;
         if (hasStarted && run == _run && !run.IsReplaced)
         {
-            var state = _order!.IsPaused ? PluginStatus.Paused : PluginStatus.Running;
+            var state = _spec!.IsPaused ? PluginStatus.Paused : PluginStatus.Running;
             _publisher.Set(_id, state, version: run.Job?.Version);
         }
     }
 
-    private void End(Ended ended)
+    private void OnRunEnded(Ended ended)
     {
         var run = ended.Run;
         _run = null;
@@ -203,8 +203,8 @@ internal sealed partial class JobActor : ReceiveActor
         }
         else if (run.IsReplaced)
         {
-            _problems.EndRun(_id);
-            Renew();
+            _failureTracker.EndRun(_id);
+            ReplaceRun();
         }
         else
         {
@@ -219,17 +219,17 @@ internal sealed partial class JobActor : ReceiveActor
             ConnectMetrics.CountStartResult(_id, hasFailed: true);
         }
 
-        var backoffTicks = _options.MinRestartPause.Ticks * Math.Pow(2, _failures);
+        var backoffTicks = _options.MinRestartPause.Ticks * Math.Pow(2, _failureCount);
         var pause = TimeSpan.FromTicks((long)Math.Min(_options.MaxRestartPause.Ticks, backoffTicks));
-        _failures++;
+        _failureCount++;
 
         Failed(_logger, cause, _id, pause);
         var trace = cause.ToString();
         _publisher.Set(_id, PluginStatus.Failed, trace, run.Job?.Version);
         var linesBeforeFrames = trace.Split('\n').TakeWhile(line => !line.StartsWith("   at ", StringComparison.Ordinal));
-        _problems.Set(_id, FailureTracker.Restarts, string.Join('\n', linesBeforeFrames));
-        _problems.EndRun(_id);
-        _retry = Context.System.Scheduler.ScheduleTellOnceCancelable(pause, Self, new Retry(), Self);
+        _failureTracker.Set(_id, FailureTracker.Restarts, string.Join('\n', linesBeforeFrames));
+        _failureTracker.EndRun(_id);
+        _retryTimer = Context.System.Scheduler.ScheduleTellOnceCancelable(pause, Self, new Retry(), Self);
     }
 
     [LoggerMessage(Level = LogLevel.Error, Message = "{Job} has failed, and restarts in {Pause}")]

@@ -47,7 +47,7 @@ internal sealed class JobDrops : IDisposable
         lock (_lock)
         {
             Find(job)?.ClearRecent();
-            Publish(job);
+            PublishReport(job);
         }
     }
 
@@ -69,12 +69,12 @@ internal sealed class JobDrops : IDisposable
         {
             foreach (var job in _counters.Keys)
             {
-                Publish(job);
+                PublishReport(job);
             }
         }
     }
 
-    private void Publish(JobId job)
+    private void PublishReport(JobId job)
     {
         if (Find(job)?.Report() is not { } report)
         {

@@ -10,10 +10,10 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerF
 {
     public const string Root = "root";
 
-    private const string Own = "Milena.Connect";
+    private const string ConnectCategory = "Milena.Connect";
 
     /// <summary>An alias for Milena's loggers, because guides for Kafka Connect use this package name.</summary>
-    private const string Kafkas = "org.apache.kafka.connect";
+    private const string KafkaCategory = "org.apache.kafka.connect";
 
     private static readonly (string Name, LogLevel Level)[] Names =
     [
@@ -21,12 +21,12 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerF
         ("FATAL", LogLevel.Critical), ("OFF", LogLevel.None),
     ];
 
-    private readonly ConcurrentDictionary<string, (LogLevel Level, long ModifiedMs)> _changed = [];
+    private readonly ConcurrentDictionary<string, (LogLevel Level, long ModifiedMs)> _overrides = [];
     private readonly ConcurrentDictionary<string, Adjustable> _loggers = [];
-    private readonly LogLevel _minLevel = least ?? MinLevelOf(logs);
+    private readonly LogLevel _minLevel = least ?? ProbeMinLevel(logs);
 
     /// <summary>All loggers that exist or were given a level, ordered by name.</summary>
-    public IEnumerable<string> Loggers => _loggers.Keys.Concat(_changed.Keys).Append(Root).Distinct().Order(StringComparer.Ordinal);
+    public IEnumerable<string> Loggers => _loggers.Keys.Concat(_overrides.Keys).Append(Root).Distinct().Order(StringComparer.Ordinal);
 
     public static string NameOf(LogLevel level) => Names[(int)level].Name;
 
@@ -35,16 +35,16 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerF
         Names.Where(entry => entry.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Select(entry => (LogLevel?)entry.Level).FirstOrDefault();
 
     /// <returns>The level, and when a user has set it for this logger; null where there is no such logger.</returns>
-    public (LogLevel Level, long? ModifiedMs)? Of(string logger)
+    public (LogLevel Level, long? ModifiedMs)? FindLoggerLevel(string logger)
     {
-        if (_changed.TryGetValue(logger, out var userLevel))
+        if (_overrides.TryGetValue(logger, out var userLevel))
         {
             return (userLevel.Level, userLevel.ModifiedMs);
         }
 
         if (logger == Root || _loggers.ContainsKey(logger))
         {
-            return (InForceFor(logger), null);
+            return (GetEffectiveLevel(logger), null);
         }
 
         return null;
@@ -53,25 +53,25 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerF
     /// <returns>The loggers that have another level now.</returns>
     public IReadOnlyList<string> Set(string logger, LogLevel level)
     {
-        var previousLevels = Loggers.Append(logger).Distinct().ToDictionary(name => name, name => Of(name)?.Level);
+        var previousLevels = Loggers.Append(logger).Distinct().ToDictionary(name => name, name => FindLoggerLevel(name)?.Level);
         var now = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
-        foreach (var descendant in _changed.Keys.Where(name => IsBelow(name, logger)))
+        foreach (var descendant in _overrides.Keys.Where(name => IsSameOrDescendant(name, logger)))
         {
             // As in Kafka's worker, the newest request overrides the levels of all loggers below it.
-            _changed[descendant] = (level, now);
+            _overrides[descendant] = (level, now);
         }
 
-        _changed[logger] = (level, now);
+        _overrides[logger] = (level, now);
         foreach (var adjustable in _loggers.Values)
         {
-            adjustable.Least = InForceFor(adjustable.Name);
+            adjustable.Least = GetEffectiveLevel(adjustable.Name);
         }
 
-        return [.. previousLevels.Where(pair => Of(pair.Key)?.Level != pair.Value).Select(pair => pair.Key).Order(StringComparer.Ordinal)];
+        return [.. previousLevels.Where(pair => FindLoggerLevel(pair.Key)?.Level != pair.Value).Select(pair => pair.Key).Order(StringComparer.Ordinal)];
     }
 
     public ILogger CreateLogger(string categoryName) =>
-        _loggers.GetOrAdd(categoryName, name => new Adjustable(name, logs.CreateLogger(name)) { Least = InForceFor(name) });
+        _loggers.GetOrAdd(categoryName, name => new Adjustable(name, logs.CreateLogger(name)) { Least = GetEffectiveLevel(name) });
 
     public void AddProvider(ILoggerProvider provider) => logs.AddProvider(provider);
 
@@ -80,25 +80,25 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerF
     {
     }
 
-    private static LogLevel MinLevelOf(ILoggerFactory logs)
+    private static LogLevel ProbeMinLevel(ILoggerFactory logs)
     {
-        var logger = logs.CreateLogger(Own);
+        var logger = logs.CreateLogger(ConnectCategory);
         return Names.Select(name => name.Level).First(level => level == LogLevel.None || logger.IsEnabled(level));
     }
 
-    private static bool IsBelow(string logger, string ancestor)
+    private static bool IsSameOrDescendant(string logger, string ancestor)
     {
         if (ancestor == Root || logger == ancestor || logger.StartsWith($"{ancestor}.", StringComparison.Ordinal))
         {
             return true;
         }
 
-        return ancestor == Kafkas && IsBelow(logger, Own);
+        return ancestor == KafkaCategory && IsSameOrDescendant(logger, ConnectCategory);
     }
 
     /// <summary>The level set for this logger, or else for its nearest ancestor.</summary>
-    private LogLevel InForceFor(string logger) => _changed
-        .Where(pair => IsBelow(logger, pair.Key))
+    private LogLevel GetEffectiveLevel(string logger) => _overrides
+        .Where(pair => IsSameOrDescendant(logger, pair.Key))
         .OrderByDescending(pair => GetSpecificity(pair.Key))
         .Select(pair => pair.Value.Level)
         .FirstOrDefault(_minLevel);
@@ -106,7 +106,7 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerF
     private static int GetSpecificity(string logger) => logger switch
     {
         Root => 0,
-        Kafkas => Own.Length,
+        KafkaCategory => ConnectCategory.Length,
         _ => logger.Length,
     };
 

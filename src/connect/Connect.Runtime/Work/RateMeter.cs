@@ -7,7 +7,7 @@ internal sealed class RateMeter(TimeProvider time)
     private const double Tolerance = 0.1;
 
     private static readonly TimeSpan Window = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan MinHold = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MinChangeInterval = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan MinSpan = TimeSpan.FromSeconds(2);
 
     private readonly Queue<(long At, long Total)> _samples = new([(time.GetTimestamp(), 0L)]);
@@ -53,6 +53,6 @@ internal sealed class RateMeter(TimeProvider time)
         }
 
         var exceedsTolerance = Math.Abs(measuredRate - reportedRate) > reportedRate * Tolerance;
-        return exceedsTolerance && time.GetElapsedTime(_changedAt, now) >= MinHold;
+        return exceedsTolerance && time.GetElapsedTime(_changedAt, now) >= MinChangeInterval;
     }
 }

@@ -10,21 +10,21 @@ namespace Milena.Connect.Runtime;
 /// <param name="resolve">Puts the secrets into settings.</param>
 internal sealed class SecretsWatcher(Func<IReadOnlyDictionary<string, string?>, IReadOnlyDictionary<string, string?>> resolve)
 {
-    private readonly Dictionary<string, (long Version, string Digest)> _seen = [];
+    private readonly Dictionary<string, (long Version, string Digest)> _digests = [];
 
     /// <summary>Remembers the secrets with which a connector starts. Later calls with the same settings change nothing.</summary>
-    public void Begin(ConnectorConfig connector)
+    public void StartWatching(ConnectorConfig connector)
     {
-        if (!_seen.TryGetValue(connector.Name, out var seen) || seen.Version != connector.Version)
+        if (!_digests.TryGetValue(connector.Name, out var seen) || seen.Version != connector.Version)
         {
-            Check(connector);
+            CheckForChange(connector);
         }
     }
 
     /// <returns>
     /// Whether a secret has changed since the last call. False if the settings have changed, because that restarts the connector anyway.
     /// </returns>
-    public bool Check(ConnectorConfig connector)
+    public bool CheckForChange(ConnectorConfig connector)
     {
         var reloads = connector.Settings.GetValueOrDefault(ConnectorSettings.Reload) != ConnectorSettings.NoReload;
         var hasReferences = connector.Settings.Values.Any(value => value?.Contains("${", StringComparison.Ordinal) == true);
@@ -36,7 +36,7 @@ internal sealed class SecretsWatcher(Func<IReadOnlyDictionary<string, string?>, 
         string digest;
         try
         {
-            digest = DigestOf(resolve(connector.Settings));
+            digest = ComputeDigest(resolve(connector.Settings));
         }
         catch (ConfigException)
         {
@@ -44,12 +44,12 @@ internal sealed class SecretsWatcher(Func<IReadOnlyDictionary<string, string?>, 
             return false;
         }
 
-        var hasChanged = _seen.TryGetValue(connector.Name, out var seen) && seen.Version == connector.Version && seen.Digest != digest;
-        _seen[connector.Name] = (connector.Version, digest);
+        var hasChanged = _digests.TryGetValue(connector.Name, out var seen) && seen.Version == connector.Version && seen.Digest != digest;
+        _digests[connector.Name] = (connector.Version, digest);
         return hasChanged;
     }
 
-    private static string DigestOf(IReadOnlyDictionary<string, string?> settings)
+    private static string ComputeDigest(IReadOnlyDictionary<string, string?> settings)
     {
         var entries = settings
             .OrderBy(setting => setting.Key, StringComparer.Ordinal)

@@ -18,7 +18,7 @@ internal sealed partial class SlotMember(
     private Task _running = Task.CompletedTask;
 
     public void Start() => _running = SupervisedLoop.Restarts((error, pause) => Failed(logger, error, options.Group, pause))
-        .WithBackoff(RetryBackoff, MaxRetryBackoff).Start(RunAsync, _stopping.Token);
+        .WithBackoff(RetryBackoff, MaxRetryBackoff).Start(MaintainMembershipAsync, _stopping.Token);
 
     /// <summary>Releases all slots, and then leaves the group.</summary>
     public async ValueTask DisposeAsync()
@@ -28,7 +28,7 @@ internal sealed partial class SlotMember(
         _stopping.Dispose();
     }
 
-    private async Task RunAsync()
+    private async Task MaintainMembershipAsync()
     {
         // This consumer serves only for the assignment and commits nothing. The store reads the records.
         await using var consumer = client.CreateConsumer<byte[], byte[]>(

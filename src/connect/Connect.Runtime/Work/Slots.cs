@@ -9,13 +9,13 @@ namespace Milena.Connect.Runtime;
 /// </remarks>
 internal static class Slots
 {
-    private const uint Seed = 2166136261;
-    private const uint Prime = 16777619;
+    private const uint FnvOffsetBasis = 2166136261;
+    private const uint FnvPrime = 16777619;
 
     public static int Of(JobId job, int count)
     {
         // FNV-1a, because all workers must compute the same hash.
-        var hash = job.Connector.Aggregate(Seed, (hash, letter) => (hash ^ letter) * Prime);
+        var hash = job.Connector.Aggregate(FnvOffsetBasis, (hash, letter) => (hash ^ letter) * FnvPrime);
 
         // The connector takes the first slot, and its tasks the following ones.
         var position = job.Task is { } task ? task + 1 : 0;

@@ -15,14 +15,14 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
     /// <summary>
     /// Boxed for reference equality: a tombstone that is posted while an equal one is being written must stay pending.
     /// </summary>
-    private readonly ConcurrentDictionary<string, StrongBox<KeyValuePair<string, byte[]?>>> _waiting = [];
+    private readonly ConcurrentDictionary<string, StrongBox<KeyValuePair<string, byte[]?>>> _pendingRecords = [];
 
     private readonly ConcurrentDictionary<(string Connector, string Topic), bool> _topics = [];
-    private readonly Lock _changing = new();
-    private readonly SemaphoreSlim _writing = new(1);
+    private readonly Lock _statusLock = new();
+    private readonly SemaphoreSlim _writeLock = new(1);
     private readonly CancellationTokenSource _stopping = new();
 
-    private const int MaxTrace = 100_000;
+    private const int MaxTraceLength = 100_000;
 
     /// <summary>The start time of this worker, so that its statuses are newer than earlier ones.</summary>
     private readonly int _generation = (int)(time.GetUtcNow().ToUnixTimeSeconds() & int.MaxValue);
@@ -40,13 +40,13 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
     public void Set(JobId job, string state, string? trace = null, string? version = null)
     {
         trace = trace is null ? null : Secrets.Of(job).Hide(trace);
-        if (trace is { Length: > MaxTrace })
+        if (trace is { Length: > MaxTraceLength })
         {
             // The topic would refuse a record that is too large, and that would block later statuses.
-            trace = trace[..MaxTrace];
+            trace = trace[..MaxTraceLength];
         }
 
-        Change(job, old => old with { State = state, Trace = trace, Version = version ?? old.Version });
+        UpdateStatus(job, old => old with { State = state, Trace = trace, Version = version ?? old.Version });
     }
 
     /// <param name="sentence">Null removes the note on that subject.</param>
@@ -60,11 +60,11 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
 
         if (sentence is null)
         {
-            Change(job, old => old with { Notes = old.Notes.Remove(subject) });
+            UpdateStatus(job, old => old with { Notes = old.Notes.Remove(subject) });
         }
         else
         {
-            Change(job, old => old with { Notes = old.Notes.SetItem(subject, sentence) });
+            UpdateStatus(job, old => old with { Notes = old.Notes.SetItem(subject, sentence) });
         }
     }
 
@@ -72,18 +72,18 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
     {
         if (_statuses.GetValueOrDefault(job)?.Retrying != retrying)
         {
-            Change(job, old => old with { Retrying = retrying });
+            UpdateStatus(job, old => old with { Retrying = retrying });
         }
     }
 
     /// <summary>Does nothing before the job has a state, because it would seem to run.</summary>
     public void SetDropped(JobId job, DropReport? dropped)
     {
-        lock (_changing)
+        lock (_statusLock)
         {
             if (_statuses.TryGetValue(job, out var status) && status.Dropped != dropped)
             {
-                Change(job, old => old with { Dropped = dropped });
+                UpdateStatus(job, old => old with { Dropped = dropped });
             }
         }
     }
@@ -91,11 +91,11 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
     /// <summary>Deletes the status of a job that no longer exists.</summary>
     public void Forget(JobId job)
     {
-        lock (_changing)
+        lock (_statusLock)
         {
             _statuses.TryRemove(job, out _);
             Secrets.Forget(job);
-            Post(StatusReplay.Status(job.Connector, job.Task, null, _generation));
+            Post(StatusReplay.CreateStatusRecord(job.Connector, job.Task, null, _generation));
         }
     }
 
@@ -104,7 +104,7 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
     {
         if (_topics.TryAdd((connector, topic), true))
         {
-            Post(StatusReplay.Topic(connector, topic, 0, time.GetUtcNow()));
+            Post(StatusReplay.CreateTopicRecord(connector, topic, 0, time.GetUtcNow()));
         }
     }
 
@@ -124,9 +124,9 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
     {
         using var timeoutSource = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
         timeoutSource.CancelAfter(timeout);
-        while (!_waiting.IsEmpty && !timeoutSource.IsCancellationRequested)
+        while (!_pendingRecords.IsEmpty && !timeoutSource.IsCancellationRequested)
         {
-            await WriteAsync().WaitAsync(timeoutSource.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await WritePendingAsync().WaitAsync(timeoutSource.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -136,34 +136,34 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
-        await _writing.WaitAsync();
-        _writing.Dispose();
+        await _writeLock.WaitAsync();
+        _writeLock.Dispose();
     }
 
     /// <summary>Takes a lock, because a plug-in and its actor change a status at once, and the older status must not be written last.</summary>
-    private void Change(JobId job, Func<PluginStatus, PluginStatus> change)
+    private void UpdateStatus(JobId job, Func<PluginStatus, PluginStatus> change)
     {
-        lock (_changing)
+        lock (_statusLock)
         {
             var previous = _statuses.GetValueOrDefault(job) ?? new PluginStatus(PluginStatus.Running, worker, null, null);
             var status = change(previous);
             _statuses[job] = status;
-            Post(StatusReplay.Status(job.Connector, job.Task, status, _generation));
+            Post(StatusReplay.CreateStatusRecord(job.Connector, job.Task, status, _generation));
         }
     }
 
     /// <summary>Queues a record for the status topic, in place of a waiting one with the same key.</summary>
     public void Post(KeyValuePair<string, byte[]?> record)
     {
-        _waiting[record.Key] = new(record);
-        _ = WriteAsync();
+        _pendingRecords[record.Key] = new(record);
+        _ = WritePendingAsync();
     }
 
-    private async Task WriteAsync()
+    private async Task WritePendingAsync()
     {
         try
         {
-            await _writing.WaitAsync(_stopping.Token);
+            await _writeLock.WaitAsync(_stopping.Token);
         }
         catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
         {
@@ -172,11 +172,11 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
 
         try
         {
-            var records = _waiting.Values.ToList();
+            var records = _pendingRecords.Values.ToList();
             if (records.Count > 0)
             {
                 await store.WriteStatusesAsync([.. records.Select(record => record.Value)], _stopping.Token);
-                records.ForEach(record => _waiting.TryRemove(KeyValuePair.Create(record.Value.Key, record)));
+                records.ForEach(record => _pendingRecords.TryRemove(KeyValuePair.Create(record.Value.Key, record)));
             }
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
@@ -187,11 +187,11 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
         {
             NotWritten(logger, e.Message);
             await Task.Delay(RetryBackoff, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            _ = Task.Run(WriteAsync);
+            _ = Task.Run(WritePendingAsync);
         }
         finally
         {
-            _writing.Release();
+            _writeLock.Release();
         }
     }
 

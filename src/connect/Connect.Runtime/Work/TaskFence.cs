@@ -12,7 +12,7 @@ namespace Milena.Connect.Runtime;
 internal sealed class TaskFence(MilenaClient client, ConnectStore store, string group)
 {
     /// <summary>The transactional id of a task, as Kafka's workers call it.</summary>
-    public string IdOf(string connector, int task) => $"{group}-{connector}-{task}";
+    public string GetTransactionalId(string connector, int task) => $"{group}-{connector}-{task}";
 
     /// <summary>Fences the tasks of earlier task sets, unless that is already done.</summary>
     /// <param name="always">Also fences the newest task set. Used for a stopped connector.</param>
@@ -34,12 +34,12 @@ internal sealed class TaskFence(MilenaClient client, ConnectStore store, string 
         var zombieCount = CountTasksToFence(config, includeNewest: always);
         if (zombieCount > 0)
         {
-            var transactionalIds = Enumerable.Range(0, zombieCount).Select(task => IdOf(connector, task));
+            var transactionalIds = Enumerable.Range(0, zombieCount).Select(task => GetTransactionalId(connector, task));
             var result = await client.Admin.FenceProducersAsync(transactionalIds, cancellation);
             result.ThrowIfFailed();
         }
 
-        await store.WriteConfigsAsync([ConfigReplay.Fenced(connector, config.Tasks.Length, config.TasksVersion)], cancellation);
+        await store.WriteConfigsAsync([ConfigReplay.CreateFencingRecord(connector, config.Tasks.Length, config.TasksVersion)], cancellation);
         // Check again: another worker may have written a newer task set and its fencing record before this write.
         await FenceAsync(connector, always: false, cancellation);
     }

@@ -7,7 +7,7 @@ internal sealed class TaskRates : IDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
-    private readonly Lock _publishing = new();
+    private readonly Lock _publishLock = new();
     private readonly ConcurrentDictionary<JobId, RateMeter> _meters = [];
     private readonly StatusPublisher _publisher;
     private readonly ConnectStore _store;
@@ -19,32 +19,32 @@ internal sealed class TaskRates : IDisposable
         _publisher = publisher;
         _store = store;
         _time = time;
-        _timer = time.CreateTimer(_ => Publish(), null, Interval, Interval);
+        _timer = time.CreateTimer(_ => PublishRates(), null, Interval, Interval);
     }
 
-    public void AddRead(TaskSetup task, int records) => MeterOf(new JobId(task.Connector, task.Index)).Add(records);
+    public void AddRead(TaskSetup task, int records) => GetOrCreateMeter(new JobId(task.Connector, task.Index)).Add(records);
 
     public void Dispose() => _timer.Dispose();
 
-    private RateMeter MeterOf(JobId task) => _meters.GetOrAdd(task, static (_, time) => new RateMeter(time), _time);
+    private RateMeter GetOrCreateMeter(JobId task) => _meters.GetOrAdd(task, static (_, time) => new RateMeter(time), _time);
 
-    private void Publish()
+    private void PublishRates()
     {
-        lock (_publishing)
+        lock (_publishLock)
         {
             var running = _publisher.RunningTasks.ToHashSet();
             foreach (var task in _meters.Keys.Except(running))
             {
                 _meters.TryRemove(task, out _);
-                _publisher.Post(TaskRate.RecordOf(task, null));
+                _publisher.Post(TaskRate.CreateRecord(task, null));
             }
 
             // The comparison with the topic also repairs a late write of the task's previous worker.
             foreach (var task in running.Where(task => _store.Statuses.Find(task.Connector, task.Task)?.Worker == _publisher.Worker))
             {
-                if (MeterOf(task).Sample() is { } rate && rate != _store.Statuses.RateOf(task))
+                if (GetOrCreateMeter(task).Sample() is { } rate && rate != _store.Statuses.FindRate(task))
                 {
-                    _publisher.Post(TaskRate.RecordOf(task, new TaskRate(_publisher.Worker, rate)));
+                    _publisher.Post(TaskRate.CreateRecord(task, new TaskRate(_publisher.Worker, rate)));
                 }
             }
         }

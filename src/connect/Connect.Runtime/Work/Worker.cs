@@ -19,7 +19,7 @@ internal sealed partial class Worker : IAsyncDisposable
     private static readonly TimeSpan FinalFlushTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>How long a worker that starts takes no work while it gets the cluster's packages.</summary>
-    private static readonly TimeSpan WaitForPackages = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan PackagesTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>All jobs of a standalone worker are in one slot.</summary>
     private static readonly int[] OnlySlot = [0];
@@ -33,14 +33,14 @@ internal sealed partial class Worker : IAsyncDisposable
     private readonly TaskRates _rates;
     private readonly MilenaClient _client;
     private readonly ActorSystem _system;
-    private readonly Lazy<WorkerDependencies> _parts;
-    private readonly TaskCompletionSource _created = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Lazy<WorkerDependencies> _dependencies;
+    private readonly TaskCompletionSource _topicsCreated = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _opening = Task.CompletedTask;
     private SlotMember? _member;
     private IActorRef? _actor;
     private Task? _leaving;
     private Task? _packagesOverdue;
-    private (string? Reason, int Times) _failure;
+    private (string? Reason, int Times) _lastFailure;
 
     /// <param name="address">The host and port of this worker's REST interface, as shown in statuses.</param>
     public Worker(
@@ -59,7 +59,7 @@ internal sealed partial class Worker : IAsyncDisposable
         _publisher = new StatusPublisher(Store, address, time, _logger);
         _drops = new JobDrops(_publisher, Store, time);
         _rates = new TaskRates(_publisher, Store, time);
-        _parts = new Lazy<WorkerDependencies>(() => new WorkerDependencies(
+        _dependencies = new Lazy<WorkerDependencies>(() => new WorkerDependencies(
             client,
             schemas,
             CreatePluginCatalog(),
@@ -98,7 +98,7 @@ internal sealed partial class Worker : IAsyncDisposable
 
     public ConnectStore Store { get; }
 
-    public WorkerDependencies Parts => _parts.Value;
+    public WorkerDependencies Parts => _dependencies.Value;
 
     public StatusPublisher Board => _publisher;
 
@@ -120,7 +120,7 @@ internal sealed partial class Worker : IAsyncDisposable
     public void Start()
     {
         Packages?.Start();
-        _opening = SupervisedLoop.Restarts(OnFailure).WithBackoff(RetryBackoff, RetryBackoff).Start(OpenAsync, _stopping.Token);
+        _opening = SupervisedLoop.Restarts(OnFailure).WithBackoff(RetryBackoff, RetryBackoff).Start(OpenStoreAndJoinAsync, _stopping.Token);
     }
 
     /// <summary>Completes when the topics are read, or it is known that there are none.</summary>
@@ -132,7 +132,7 @@ internal sealed partial class Worker : IAsyncDisposable
     public async Task CreateTopicsAsync(CancellationToken cancellation)
     {
         await Store.OpenAsync(cancellation).WaitAsync(_options.RequestTimeout, cancellation);
-        _created.TrySetResult();
+        _topicsCreated.TrySetResult();
     }
 
     /// <inheritdoc cref="ConnectServer.LeaveAsync"/>
@@ -181,44 +181,44 @@ internal sealed partial class Worker : IAsyncDisposable
 
         if (IsStandalone && _actor is not null)
         {
-            await RequestAsync(_actor, new WorkerActor.Release(OnlySlot));
+            await AskActorAsync(_actor, new WorkerActor.Release(OnlySlot));
         }
 
         await _publisher.FlushAsync(FinalFlushTimeout);
     }
 
-    private async Task OpenAsync()
+    private async Task OpenStoreAndJoinAsync()
     {
         if (Packages is { Ready.IsCompleted: false })
         {
-            _packagesOverdue ??= Task.Delay(WaitForPackages, _stopping.Token);
+            _packagesOverdue ??= Task.Delay(PackagesTimeout, _stopping.Token);
             await Task.WhenAny(Packages.Ready, _packagesOverdue);
         }
 
         while (!await Store.TryOpenAsync(_stopping.Token))
         {
             _opened.TrySetResult();
-            await Task.WhenAny(_created.Task, Task.Delay(CheckInterval, _stopping.Token));
+            await Task.WhenAny(_topicsCreated.Task, Task.Delay(CheckInterval, _stopping.Token));
             _stopping.Token.ThrowIfCancellationRequested();
         }
 
-        await JoinAsync();
+        await JoinGroupAsync();
         _opened.TrySetResult();
     }
 
     private void OnFailure(Exception error, TimeSpan pause)
     {
         // Log a repeated error only at every power of two, because an error such as a missing permission lasts until it is fixed.
-        var times = _failure.Reason == error.Message ? _failure.Times + 1 : 1;
-        _failure = (error.Message, times);
-        if (BitOperations.IsPow2(_failure.Times))
+        var times = _lastFailure.Reason == error.Message ? _lastFailure.Times + 1 : 1;
+        _lastFailure = (error.Message, times);
+        if (BitOperations.IsPow2(_lastFailure.Times))
         {
             var unexpectedError = error is ClientException ? null : error;
             NotStarted(_logger, unexpectedError, error.Message);
         }
     }
 
-    private async Task JoinAsync()
+    private async Task JoinGroupAsync()
     {
         var slotCount = OnlySlot.Length;
         if (!IsStandalone)
@@ -236,17 +236,17 @@ internal sealed partial class Worker : IAsyncDisposable
         Packages?.Added += () => RestartFailedJobs(actor);
         if (IsStandalone)
         {
-            await RequestAsync(actor, new WorkerActor.Own(OnlySlot));
+            await AskActorAsync(actor, new WorkerActor.Own(OnlySlot));
             return;
         }
 
         _member = new SlotMember(
             _client,
             _options,
-            assignedSlots => RequestAsync(actor, new WorkerActor.Own(assignedSlots)),
+            assignedSlots => AskActorAsync(actor, new WorkerActor.Own(assignedSlots)),
             async revokedSlots =>
             {
-                await RequestAsync(actor, new WorkerActor.Release(revokedSlots));
+                await AskActorAsync(actor, new WorkerActor.Release(revokedSlots));
                 await _publisher.FlushAsync(_options.SessionTimeout / 2);
             },
             _logger);
@@ -262,7 +262,7 @@ internal sealed partial class Worker : IAsyncDisposable
     }
 
     /// <summary>Asks an actor that may have ended with its system, as on a node that the others have downed.</summary>
-    private async Task RequestAsync(IActorRef actor, object request)
+    private async Task AskActorAsync(IActorRef actor, object request)
     {
         var response = actor.Ask<Done>(request);
         var systemTermination = _system.WhenTerminated;
@@ -273,7 +273,7 @@ internal sealed partial class Worker : IAsyncDisposable
         else
         {
             // The tasks were asked to stop, but the actor that would report their end is gone. Wait for the shutdown timeout instead.
-            await Task.Delay(WorkerTimes.GraceOf(_options.Settings));
+            await Task.Delay(WorkerTimes.ReadShutdownTimeout(_options.Settings));
         }
     }
 

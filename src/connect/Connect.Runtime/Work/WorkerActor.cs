@@ -8,15 +8,15 @@ namespace Milena.Connect.Runtime;
 internal sealed partial class WorkerActor : ReceiveActor
 {
     private readonly ConnectStore _store;
-    private readonly WorkerDependencies _parts;
+    private readonly WorkerDependencies _dependencies;
     private readonly StatusPublisher _publisher;
     private readonly ConnectOptions _options;
     private readonly int _slotCount;
     private readonly HashSet<int> _slots = [];
     private readonly Dictionary<JobId, IActorRef> _jobs = [];
-    private readonly HashSet<JobId> _ending = [];
+    private readonly HashSet<JobId> _stoppingJobs = [];
     private readonly SecretsWatcher _secrets;
-    private readonly ICancelable _looking;
+    private readonly ICancelable _secretCheckTimer;
 
     /// <summary>Requests that wait until no job runs in some slots.</summary>
     private readonly List<(IActorRef ReplyTo, IReadOnlyCollection<int> Slots)> _releases = [];
@@ -24,37 +24,37 @@ internal sealed partial class WorkerActor : ReceiveActor
     public WorkerActor(ConnectStore store, WorkerDependencies parts, StatusPublisher publisher, ConnectOptions options, int slotCount)
     {
         _store = store;
-        _parts = parts;
+        _dependencies = parts;
         _publisher = publisher;
         _options = options;
         _slotCount = slotCount;
         _secrets = new SecretsWatcher(parts.Resolve);
-        _looking = Context.System.Scheduler.ScheduleTellRepeatedlyCancelable(
+        _secretCheckTimer = Context.System.Scheduler.ScheduleTellRepeatedlyCancelable(
             options.SecretCheckInterval, options.SecretCheckInterval, Self, new CheckSecrets(), Self);
-        Receive<CheckSecrets>(_ => TakeNewSecrets());
+        Receive<CheckSecrets>(_ => RestartJobsWithChangedSecrets());
         Receive<Own>(own =>
         {
             _slots.UnionWith(own.Slots);
-            Reconcile();
+            ReconcileJobs();
             Sender.Tell(Done.Instance);
         });
         Receive<Release>(release =>
         {
             _slots.ExceptWith(release.Slots);
             _releases.Add((Sender, release.Slots));
-            Reconcile();
+            ReconcileJobs();
             ConfirmReleases();
         });
-        Receive<Check>(_ => Reconcile());
-        Receive<RestartRequest>(Restart);
+        Receive<Check>(_ => ReconcileJobs());
+        Receive<RestartRequest>(RestartJobs);
         Receive<Terminated>(ended =>
         {
             var job = _jobs.First(pair => pair.Value.Equals(ended.ActorRef)).Key;
             _jobs.Remove(job);
-            _ending.Remove(job);
-            Leave(job);
+            _stoppingJobs.Remove(job);
+            PublishFinalStatus(job);
             ConfirmReleases();
-            Reconcile();
+            ReconcileJobs();
         });
     }
 
@@ -63,47 +63,47 @@ internal sealed partial class WorkerActor : ReceiveActor
     /// </summary>
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(_ => Directive.Restart);
 
-    protected override void PostStop() => _looking.Cancel();
+    protected override void PostStop() => _secretCheckTimer.Cancel();
 
-    private void TakeNewSecrets()
+    private void RestartJobsWithChangedSecrets()
     {
-        foreach (var connector in MyConnectors().Where(_secrets.Check).ToList())
+        foreach (var connector in ListLocalConnectors().Where(_secrets.CheckForChange).ToList())
         {
-            HasNewSecret(_parts.Logs.CreateLogger("Milena.Connect"), connector.Name);
-            Restart(new RestartRequest(connector.Name, IncludeTasks: true, OnlyFailed: false));
+            HasNewSecret(_dependencies.Logs.CreateLogger("Milena.Connect"), connector.Name);
+            RestartJobs(new RestartRequest(connector.Name, IncludeTasks: true, OnlyFailed: false));
         }
     }
 
     /// <summary>The connectors of which this worker runs a job.</summary>
-    private IEnumerable<ConnectorConfig> MyConnectors() =>
+    private IEnumerable<ConnectorConfig> ListLocalConnectors() =>
         _jobs.Keys.Select(job => job.Connector).Distinct().Select(name => _store.Connectors.GetValueOrDefault(name)).OfType<ConnectorConfig>();
 
-    private void Reconcile()
+    private void ReconcileJobs()
     {
-        var assignedJobs = Wanted().ToDictionary(spec => spec.Id);
+        var assignedJobs = ListAssignedJobs().ToDictionary(spec => spec.Id);
         foreach (var (job, actor) in _jobs)
         {
-            if (!assignedJobs.ContainsKey(job) && !_ending.Contains(job))
+            if (!assignedJobs.ContainsKey(job) && !_stoppingJobs.Contains(job))
             {
-                _ending.Add(job);
+                _stoppingJobs.Add(job);
                 actor.Tell(new JobActor.Finish());
             }
         }
 
-        foreach (var spec in assignedJobs.Values.Where(spec => !_ending.Contains(spec.Id)))
+        foreach (var spec in assignedJobs.Values.Where(spec => !_stoppingJobs.Contains(spec.Id)))
         {
             GetOrCreateJobActor(spec.Id).Tell(spec);
         }
 
-        foreach (var connector in MyConnectors())
+        foreach (var connector in ListLocalConnectors())
         {
             // Remember the secrets with which its jobs start.
-            _secrets.Begin(connector);
+            _secrets.StartWatching(connector);
         }
 
         foreach (var connector in _store.Connectors.Values.Where(connector => connector.Target == TargetState.Stopped))
         {
-            ShowStopped(connector.Name);
+            PublishStoppedStatus(connector.Name);
         }
     }
 
@@ -111,8 +111,8 @@ internal sealed partial class WorkerActor : ReceiveActor
     {
         if (!_jobs.TryGetValue(job, out var actor))
         {
-            var logger = _parts.Logs.CreateLogger("Milena.Connect");
-            var props = Props.Create(() => new JobActor(job, _publisher, _parts.Failures!, _parts.Drops!, _options, logger));
+            var logger = _dependencies.Logs.CreateLogger("Milena.Connect");
+            var props = Props.Create(() => new JobActor(job, _publisher, _dependencies.Failures!, _dependencies.Drops!, _options, logger));
             actor = Context.ActorOf(props);
             Context.Watch(actor);
             _jobs[job] = actor;
@@ -121,22 +121,22 @@ internal sealed partial class WorkerActor : ReceiveActor
         return actor;
     }
 
-    private IEnumerable<JobSpec> Wanted()
+    private IEnumerable<JobSpec> ListAssignedJobs()
     {
         foreach (var connector in _store.Connectors.Values.Where(connector => connector.Target != TargetState.Stopped))
         {
             var isPaused = connector.Target == TargetState.Paused;
             var id = new JobId(connector.Name, null);
-            if (IsMine(id))
+            if (IsAssignedHere(id))
             {
-                yield return new JobSpec(id, connector.Version, isPaused, () => new ConnectorJob(connector, _parts, _store));
+                yield return new JobSpec(id, connector.Version, isPaused, () => new ConnectorJob(connector, _dependencies, _store));
             }
 
             for (var index = 0; index < connector.Tasks.Length; index++)
             {
                 var task = new JobId(connector.Name, index);
                 var settings = connector.Tasks[index];
-                if (IsMine(task))
+                if (IsAssignedHere(task))
                 {
                     yield return new JobSpec(task, connector.TasksVersion, isPaused, () => CreateTask(task, connector, settings));
                 }
@@ -147,17 +147,17 @@ internal sealed partial class WorkerActor : ReceiveActor
     /// <summary>Runs on the job's thread, not on the actor's.</summary>
     private IJob CreateTask(JobId task, ConnectorConfig connector, IReadOnlyDictionary<string, string?> settings)
     {
-        _parts.Secrets.Set(task, new ConnectorSecrets(connector.Settings.SetItems(settings), _parts).CreateRedactor());
+        _dependencies.Secrets.Set(task, new ConnectorSecrets(connector.Settings.SetItems(settings), _dependencies).CreateRedactor());
         return TaskRunners.Create(
-            new TaskSetup(connector.Name, task.Task!.Value, _parts.Resolve(connector.Settings), _parts.Resolve(settings), _parts)
+            new TaskSetup(connector.Name, task.Task!.Value, _dependencies.Resolve(connector.Settings), _dependencies.Resolve(settings), _dependencies)
             {
                 Version = connector.TasksVersion
             });
     }
 
-    private bool IsMine(JobId job) => _slots.Contains(Slots.Of(job, _slotCount));
+    private bool IsAssignedHere(JobId job) => _slots.Contains(Slots.Of(job, _slotCount));
 
-    private void Restart(RestartRequest request)
+    private void RestartJobs(RestartRequest request)
     {
         foreach (var (job, actor) in _jobs)
         {
@@ -184,14 +184,14 @@ internal sealed partial class WorkerActor : ReceiveActor
     }
 
     /// <summary>Updates the status of a job that this worker no longer runs.</summary>
-    private void Leave(JobId job)
+    private void PublishFinalStatus(JobId job)
     {
         var connector = _store.Connectors.GetValueOrDefault(job.Connector);
         if (connector is null || IsRemovedTask(job, connector))
         {
             _publisher.Forget(job);
         }
-        else if (connector.Target != TargetState.Stopped && !IsMine(job))
+        else if (connector.Target != TargetState.Stopped && !IsAssignedHere(job))
         {
             _publisher.Set(job, PluginStatus.Unassigned);
         }
@@ -200,22 +200,22 @@ internal sealed partial class WorkerActor : ReceiveActor
     private static bool IsRemovedTask(JobId job, ConnectorConfig connector) =>
         job.Task is { } index && index >= connector.ListedTaskCount;
 
-    private void ShowStopped(string connector)
+    private void PublishStoppedStatus(string connector)
     {
         var job = new JobId(connector, null);
 
         // After a short run, the store may still have the state of the previous stop, while that of the run is on its way.
         var isShown = _store.Statuses.Find(connector, null)?.State == PluginStatus.Stopped && _publisher.StateOf(job) is null or PluginStatus.Stopped;
-        if (IsMine(job) && !_jobs.ContainsKey(job) && !isShown)
+        if (IsAssignedHere(job) && !_jobs.ContainsKey(job) && !isShown)
         {
             var className = _store.Connectors.GetValueOrDefault(connector)?.Settings.GetValueOrDefault(ConnectorSettings.Class);
-            var version = className is null ? null : _parts.Plugins.FindConnector(className)?.Version;
+            var version = className is null ? null : _dependencies.Plugins.FindConnector(className)?.Version;
             _publisher.Set(job, PluginStatus.Stopped, version: version);
         }
 
         // Delete task statuses left by a worker that ended before it could delete them.
-        var tasksWithStatus = _store.Statuses.TasksOf(connector).Select(index => new JobId(connector, index));
-        foreach (var task in tasksWithStatus.Where(task => !_jobs.ContainsKey(task) && IsMine(task)))
+        var tasksWithStatus = _store.Statuses.ListTasks(connector).Select(index => new JobId(connector, index));
+        foreach (var task in tasksWithStatus.Where(task => !_jobs.ContainsKey(task) && IsAssignedHere(task)))
         {
             _publisher.Forget(task);
         }

@@ -6,11 +6,11 @@ namespace Milena.Connect.Runtime;
 /// <remarks>The keys of its converters are checked with each connector, because only then are plug-ins loaded.</remarks>
 internal static class WorkerKeys
 {
-    private static readonly string[] Clients = ["", ClientSettings.WorkersProducer, ClientSettings.WorkersConsumer, "admin."];
+    private static readonly string[] ClientPrefixes = ["", ClientSettings.WorkersProducer, ClientSettings.WorkersConsumer, "admin."];
 
-    private static readonly string[] Storages = ["config.storage.", "offset.storage.", "status.storage."];
+    private static readonly string[] StoragePrefixes = ["config.storage.", "offset.storage.", "status.storage."];
 
-    private static readonly string[] Common =
+    private static readonly string[] CommonKeys =
     [
         ConnectorSettings.KeyConverter, ConnectorSettings.ValueConverter, ConnectorSettings.HeaderConverter,
         $"{ConnectorSettings.KeyConverter}.*", $"{ConnectorSettings.ValueConverter}.*", $"{ConnectorSettings.HeaderConverter}.*",
@@ -21,25 +21,25 @@ internal static class WorkerKeys
         .. ClientKeys.Under(ClientSettings.WorkersConsumer, ClientSettings.ConsumerKeys),
     ];
 
-    private static readonly string[] OfGroup = ["group.id", .. Storages.Select(storage => $"{storage}topic")];
+    private static readonly string[] DistributedKeys = ["group.id", .. StoragePrefixes.Select(storage => $"{storage}topic")];
 
-    private static readonly string[] OfKafka =
+    private static readonly string[] KafkaWorkerKeys =
     [
-        .. OfGroup, OffsetFile.Setting, "listeners", "offset.flush.timeout.ms", "plugin.discovery", "plugin.path", "rest.*",
-        .. Storages.SelectMany(storage => ClientKeys.Under(storage, ["partitions", "replication.factor"])),
-        .. Clients.SelectMany(client => ClientKeys.Under(client, ClientKeys.All)),
+        .. DistributedKeys, OffsetFile.Setting, "listeners", "offset.flush.timeout.ms", "plugin.discovery", "plugin.path", "rest.*",
+        .. StoragePrefixes.SelectMany(storage => ClientKeys.Under(storage, ["partitions", "replication.factor"])),
+        .. ClientPrefixes.SelectMany(client => ClientKeys.Under(client, ClientKeys.All)),
     ];
 
     /// <summary>The command that runs a standalone worker reads its cluster, its login, its address and its plug-ins from the same file.</summary>
     public static KnownKeys Standalone => new(
     [
-        .. Common, OffsetFile.Setting, "listeners", "plugin.path",
-        .. Clients.SelectMany(client => ClientKeys.Under(client, ClientKeys.Security.Append("bootstrap.servers"))),
+        .. CommonKeys, OffsetFile.Setting, "listeners", "plugin.path",
+        .. ClientPrefixes.SelectMany(client => ClientKeys.Under(client, ClientKeys.Security.Append("bootstrap.servers"))),
     ])
     {
-        WithoutEffect = new(OfKafka),
+        WithoutEffect = new(KafkaWorkerKeys),
     };
 
     public static KnownKeys OfNode(string prefix) =>
-        new(ClientKeys.Under(prefix, [.. Common, .. OfGroup])) { WithoutEffect = new(ClientKeys.Under(prefix, OfKafka)) };
+        new(ClientKeys.Under(prefix, [.. CommonKeys, .. DistributedKeys])) { WithoutEffect = new(ClientKeys.Under(prefix, KafkaWorkerKeys)) };
 }

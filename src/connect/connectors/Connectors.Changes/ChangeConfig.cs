@@ -39,7 +39,7 @@ internal static class ChangeConfig
     /// Debezium's settings that change records or hide data, and are not supported. They are refused, because ignoring them would write what
     /// the user does not want.
     /// </summary>
-    private static readonly string[] Missing =
+    private static readonly string[] UnsupportedPrefixes =
     [
         "table.whitelist", "table.blacklist", "schema.whitelist", "schema.blacklist", "column.whitelist", "column.blacklist", "column.mask.",
         "column.truncate.", "converters",
@@ -48,7 +48,7 @@ internal static class ChangeConfig
     ];
 
     /// <summary>The prefixes of Debezium's settings for its schema history, its queue and its driver, which these connectors do not have.</summary>
-    private static readonly string[] Unneeded =
+    private static readonly string[] IgnoredPrefixes =
         ["schema.history.internal", "database.history", "database.allowPublicKeyRetrieval", "max.queue.size", "poll.interval.ms"];
 
     /// <param name="port">The default.</param>
@@ -164,11 +164,11 @@ internal static class ChangeConfig
     ];
 
     /// <summary>The keys that are no part of the definition, and are refused or read: see <see cref="Connector.OtherKeys"/>.</summary>
-    public static IEnumerable<string> OtherKeys => Missing.Concat(Unneeded).Select(start => $"{start}*");
+    public static IEnumerable<string> OtherKeys => UnsupportedPrefixes.Concat(IgnoredPrefixes).Select(start => $"{start}*");
 
     /// <summary>The keys of a configuration that only Debezium needs.</summary>
     public static IEnumerable<string> FindUnneeded(ConfigValues config, ConfigDefinition definition) => config.Settings.Keys
-        .Where(name => definition.Find(name) is null && Unneeded.Any(start => name.StartsWith(start, StringComparison.Ordinal)));
+        .Where(name => definition.Find(name) is null && IgnoredPrefixes.Any(start => name.StartsWith(start, StringComparison.Ordinal)));
 
     /// <summary>Says in the status which settings are ignored, and whether the converter makes values unreadable.</summary>
     public static void ReportNotes(IConnectorContext context, ConfigValues config, IEnumerable<string> withoutEffect)
@@ -209,7 +209,7 @@ internal static class ChangeConfig
             var isDefault = value is null or "" or "none" or "." or "transaction" or "io.debezium.schema.SchemaTopicNamingStrategy";
             if (!isDefault && IsUnsupported(name))
             {
-                yield return Unsupported(name, " Transforms may do the same.");
+                yield return CreateUnsupportedProblem(name, " Transforms may do the same.");
             }
         }
     }
@@ -220,7 +220,7 @@ internal static class ChangeConfig
 
     /// <summary>A problem for each of these unsupported settings that is set.</summary>
     public static IEnumerable<ConfigProblem> Reject(ConfigValues config, IEnumerable<string> names) => FindSet(config, names)
-        .Select(name => Unsupported(name, ""));
+        .Select(name => CreateUnsupportedProblem(name, ""));
 
     /// <summary>A list of patterns. Its type is string, because a pattern may contain a comma.</summary>
     public static ConfigKey List(string name, string documentation) =>
@@ -232,7 +232,7 @@ internal static class ChangeConfig
         };
 
     private static bool IsUnsupported(string name) =>
-        !ColumnMasks.Has(name) && Missing.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
+        !ColumnMasks.Has(name) && UnsupportedPrefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
 
     private static string? FindPrefixProblem(string prefix)
     {
@@ -240,7 +240,7 @@ internal static class ChangeConfig
         return isValid ? null : "Only letters, digits, dots, underscores and hyphens are allowed";
     }
 
-    private static ConfigProblem Unsupported(string name, string advice) => new(name, name.Split('.') switch
+    private static ConfigProblem CreateUnsupportedProblem(string name, string advice) => new(name, name.Split('.') switch
     {
         [var kind, "whitelist"] => $"{name} is not supported. Write {kind}.include.list.",
         [var kind, "blacklist"] => $"{name} is not supported. Write {kind}.exclude.list.",

@@ -8,9 +8,9 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
     private readonly Patterns _tables = new(config.Find(ChangeConfig.TableInclude), config.Find(ChangeConfig.TableExclude));
     private readonly Patterns _columns = new(config.Find(ChangeConfig.ColumnInclude), config.Find(ChangeConfig.ColumnExclude));
     private readonly Patterns _snapshotTables = new(config.Find(ChangeConfig.SnapshotTables), null);
-    private readonly HashSet<string> _skipped = [.. config.GetList(ChangeConfig.Skipped).Select(text => text.ToLowerInvariant())];
-    private readonly bool _isAvro = config.GetString(ChangeConfig.Names).Equals("avro", StringComparison.OrdinalIgnoreCase);
-    private readonly bool _hasAvroFields = Lower(config, ChangeConfig.FieldNames) == "avro";
+    private readonly HashSet<string> _skippedOperations = [.. config.GetList(ChangeConfig.Skipped).Select(text => text.ToLowerInvariant())];
+    private readonly bool _hasAvroSchemaNames = config.GetString(ChangeConfig.Names).Equals("avro", StringComparison.OrdinalIgnoreCase);
+    private readonly bool _hasAvroFields = ReadLowerCase(config, ChangeConfig.FieldNames) == "avro";
 
     public ColumnMasks Masks { get; } = new(config.Settings);
 
@@ -19,7 +19,7 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
     /// <summary>The database, where it is a part of the names of topics and of the source partition; otherwise null.</summary>
     public string? NamedDatabase { get; protected init; }
 
-    public string Snapshot { get; } = Lower(config, ChangeConfig.Snapshot);
+    public string Snapshot { get; } = ReadLowerCase(config, ChangeConfig.Snapshot);
 
     /// <summary>Whether the rows of a table that is captured later are read.</summary>
     public bool HasIncrementalSnapshots => Snapshot is "initial" or "when_needed" or "always";
@@ -33,11 +33,11 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
 
     public bool HasTombstones { get; } = config.GetBoolean(ChangeConfig.Tombstones);
 
-    public string Decimals { get; } = Lower(config, ChangeConfig.Decimals);
+    public string Decimals { get; } = ReadLowerCase(config, ChangeConfig.Decimals);
 
-    public string Times { get; } = Lower(config, ChangeConfig.Times);
+    public string Times { get; } = ReadLowerCase(config, ChangeConfig.Times);
 
-    public string Binaries { get; } = Lower(config, ChangeConfig.Binaries);
+    public string Binaries { get; } = ReadLowerCase(config, ChangeConfig.Binaries);
 
     public bool HasTransactions { get; } = config.GetBoolean(ChangeConfig.Transactions);
 
@@ -68,7 +68,7 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
 
     public bool HasColumn(string schema, string table, string column) => _columns.Has($"{schema}.{table}.{column}");
 
-    public bool Skips(string operation) => _skipped.Contains(operation);
+    public bool Skips(string operation) => _skippedOperations.Contains(operation);
 
     public string FullNameOf(string schema, string table) => NamedDatabase is null ? $"{schema}.{table}" : $"{NamedDatabase}.{schema}.{table}";
 
@@ -80,16 +80,16 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
     }
 
     /// <summary>The name of a schema.</summary>
-    public string NameOf(string name) => _isAvro ? string.Join('.', name.Split('.').Select(ForAvro)) : name;
+    public string NameOf(string name) => _hasAvroSchemaNames ? string.Join('.', name.Split('.').Select(ToAvroName)) : name;
 
     /// <summary>The name of a column's field.</summary>
-    public string FieldOf(string column) => _hasAvroFields ? ForAvro(column) : column;
+    public string FieldOf(string column) => _hasAvroFields ? ToAvroName(column) : column;
 
-    protected static string Lower(ConfigValues config, string name) => config.GetString(name).ToLowerInvariant();
+    protected static string ReadLowerCase(ConfigValues config, string name) => config.GetString(name).ToLowerInvariant();
 
     private static bool IsAllowedInTopic(char letter) => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-';
 
-    private static string ForAvro(string name)
+    private static string ToAvroName(string name)
     {
         var sanitized = string.Concat(name.Select(letter => char.IsAsciiLetterOrDigit(letter) ? letter : '_'));
         var startsWithDigit = name.Length > 0 && char.IsAsciiDigit(name[0]);

@@ -4,7 +4,7 @@ namespace Milena.Connectors.Changes;
 internal abstract class ChangeTask : SourceTask
 {
     /// <summary>The subject of the status note that says why the server cannot be read.</summary>
-    private const string Away = "database";
+    private const string ConnectionSubject = "database";
 
     /// <summary>How long a poll waits when there are no records.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromMilliseconds(500);
@@ -15,15 +15,15 @@ internal abstract class ChangeTask : SourceTask
     /// </summary>
     protected static readonly TimeSpan StoreEvery = TimeSpan.FromSeconds(1);
 
-    private CancellationTokenSource _ending = new();
+    private CancellationTokenSource _readCancellation = new();
     private ISourceTaskContext _context = null!;
     private ChangeSettings _settings = null!;
     private Envelope _envelope = null!;
     private IChangeSource? _source;
     private IAsyncEnumerator<SourceRecord>? _records;
-    private Task<bool>? _next;
+    private Task<bool>? _pendingRead;
     private IReadOnlyDictionary<string, object?>? _offset;
-    private IReadOnlyDictionary<string, object?>? _stored;
+    private IReadOnlyDictionary<string, object?>? _storedOffset;
 
     /// <summary>The snapshot progress at the last record taken from the source. The source itself may be one record ahead.</summary>
     private SnapshotProgress.Stored? _progress;
@@ -32,7 +32,7 @@ internal abstract class ChangeTask : SourceTask
     private bool _isAtEnd;
 
     /// <summary>True at first, because the status may still show a note from an earlier run.</summary>
-    private bool _isAway = true;
+    private bool _isDisconnected = true;
     private bool _hasFailedHeartbeat;
 
     /// <summary>The time between storing offsets.</summary>
@@ -51,7 +51,7 @@ internal abstract class ChangeTask : SourceTask
         _settings = settings;
         _envelope = new Envelope(settings);
         _offset = await context.FindOffsetAsync(_envelope.Partition, cancellation);
-        _stored = _offset;
+        _storedOffset = _offset;
         Progress = new SnapshotProgress(settings, _offset);
         _progress = Progress.Current;
         _source = open(_offset is { Count: > 0 } ? _offset : null);
@@ -63,7 +63,7 @@ internal abstract class ChangeTask : SourceTask
         try
         {
             var isStoreDue = !_context.IsPreview && Environment.TickCount64 >= _nextStore;
-            var offsetRecord = isStoreDue ? FindProgress() : null;
+            var offsetRecord = isStoreDue ? TakeOffsetRecord() : null;
             if (offsetRecord is not null)
             {
                 _nextStore = Environment.TickCount64 + (long)StoreInterval.TotalMilliseconds;
@@ -73,19 +73,19 @@ internal abstract class ChangeTask : SourceTask
             if (IsHeartbeatDue() && _offset is not null)
             {
                 _nextHeartbeat = Environment.TickCount64 + (long)_settings.HeartbeatInterval.TotalMilliseconds;
-                return [await HeartbeatAsync(_offset, cancellation)];
+                return [await RunHeartbeatAsync(_offset, cancellation)];
             }
 
-            var records = await ReadAsync(cancellation);
+            var records = await ReadBatchAsync(cancellation);
             if (records.Count > 0)
             {
                 _offset = records[^1].SourceOffset;
             }
 
-            if (_isAway && (records.Count > 0 || _source!.IsConnected))
+            if (_isDisconnected && (records.Count > 0 || _source!.IsConnected))
             {
-                _isAway = false;
-                _context.ReportStatus(Away, null);
+                _isDisconnected = false;
+                _context.ReportStatus(ConnectionSubject, null);
             }
 
             return records;
@@ -94,8 +94,8 @@ internal abstract class ChangeTask : SourceTask
         {
             var failure = e as ConnectException ?? _source!.Explain(e);
             await DisconnectAsync();
-            _isAway = true;
-            _context.ReportFailure(Away, failure.Message);
+            _isDisconnected = true;
+            _context.ReportFailure(ConnectionSubject, failure.Message);
             throw failure;
         }
     }
@@ -107,18 +107,18 @@ internal abstract class ChangeTask : SourceTask
             await DisconnectAsync();
         }
 
-        _ending.Dispose();
+        _readCancellation.Dispose();
         await base.DisposeAsync();
     }
 
     private bool IsHeartbeatDue()
     {
         // Send no heartbeat while disconnected: another run may still be reading, and the heartbeat would overwrite its newer offset.
-        var sendsHeartbeats = _settings.HeartbeatInterval > TimeSpan.Zero && !_isAway && !_context.IsPreview;
+        var sendsHeartbeats = _settings.HeartbeatInterval > TimeSpan.Zero && !_isDisconnected && !_context.IsPreview;
         return sendsHeartbeats && Environment.TickCount64 >= _nextHeartbeat;
     }
 
-    private async Task<List<SourceRecord>> ReadAsync(CancellationToken cancellation)
+    private async Task<List<SourceRecord>> ReadBatchAsync(CancellationToken cancellation)
     {
         var records = new List<SourceRecord>();
         if (_isAtEnd)
@@ -127,29 +127,29 @@ internal abstract class ChangeTask : SourceTask
             return records;
         }
 
-        _records ??= _source!.ReadAsync(_ending.Token).GetAsyncEnumerator(CancellationToken.None);
+        _records ??= _source!.ReadAsync(_readCancellation.Token).GetAsyncEnumerator(CancellationToken.None);
         while (records.Count < _settings.BatchRows || _source!.IsWithinChange)
         {
-            _next ??= _records.MoveNextAsync().AsTask();
-            if (records.Count == 0 && !_next.IsCompleted)
+            _pendingRead ??= _records.MoveNextAsync().AsTask();
+            if (records.Count == 0 && !_pendingRead.IsCompleted)
             {
-                await Task.WhenAny(_next, Task.Delay(MaxWait, cancellation));
+                await Task.WhenAny(_pendingRead, Task.Delay(MaxWait, cancellation));
                 cancellation.ThrowIfCancellationRequested();
             }
 
-            if (!_next.IsCompleted)
+            if (!_pendingRead.IsCompleted)
             {
                 break;
             }
 
             // Leave a failure for the next poll, so that the records read before it are not lost.
-            if (records.Count > 0 && !_next.IsCompletedSuccessfully)
+            if (records.Count > 0 && !_pendingRead.IsCompletedSuccessfully)
             {
                 break;
             }
 
-            var hasRecord = await _next;
-            _next = null;
+            var hasRecord = await _pendingRead;
+            _pendingRead = null;
             if (!hasRecord)
             {
                 _isAtEnd = true;
@@ -181,23 +181,23 @@ internal abstract class ChangeTask : SourceTask
     }
 
     /// <returns>A record that stores the current offset; null if that has not changed since the last call.</returns>
-    private SourceRecord? FindProgress()
+    private SourceRecord? TakeOffsetRecord()
     {
         if (_source!.FindRest() is { } idleOffset)
         {
             _offset = _progress?.AddTo(idleOffset) ?? idleOffset;
         }
 
-        if (_offset is null || ReferenceEquals(_offset, _stored))
+        if (_offset is null || ReferenceEquals(_offset, _storedOffset))
         {
             return null;
         }
 
-        _stored = _offset;
+        _storedOffset = _offset;
         return SourceRecord.OfOffset(_envelope.Partition, _offset);
     }
 
-    private async Task<SourceRecord> HeartbeatAsync(IReadOnlyDictionary<string, object?> offset, CancellationToken cancellation)
+    private async Task<SourceRecord> RunHeartbeatAsync(IReadOnlyDictionary<string, object?> offset, CancellationToken cancellation)
     {
         if (_settings.HeartbeatQuery is { } query)
         {
@@ -225,11 +225,11 @@ internal abstract class ChangeTask : SourceTask
     /// <summary>Stops reading and closes the connection. The next poll connects again.</summary>
     private async Task DisconnectAsync()
     {
-        await _ending.CancelAsync();
-        if (_next is not null)
+        await _readCancellation.CancelAsync();
+        if (_pendingRead is not null)
         {
-            await ((Task)_next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            _next = null;
+            await ((Task)_pendingRead).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _pendingRead = null;
         }
 
         if (_records is not null)
@@ -239,7 +239,7 @@ internal abstract class ChangeTask : SourceTask
         }
 
         await _source!.DisposeAsync();
-        _ending.Dispose();
-        _ending = new CancellationTokenSource();
+        _readCancellation.Dispose();
+        _readCancellation = new CancellationTokenSource();
     }
 }

@@ -15,13 +15,13 @@ internal sealed class MissedChanges(ChangeSettings settings, ISourceTaskContext 
         IAsyncEnumerable<SourceRecord> source, Func<Exception, string?>? findReason, [EnumeratorCancellation] CancellationToken cancellation)
     {
         await using var records = source.GetAsyncEnumerator(cancellation);
-        while (await MoveAsync(records, findReason))
+        while (await MoveNextCheckedAsync(records, findReason))
         {
             yield return records.Current;
         }
     }
 
-    private async ValueTask<bool> MoveAsync(IAsyncEnumerator<SourceRecord> records, Func<Exception, string?>? findReason)
+    private async ValueTask<bool> MoveNextCheckedAsync(IAsyncEnumerator<SourceRecord> records, Func<Exception, string?>? findReason)
     {
         try
         {

@@ -19,16 +19,16 @@ internal sealed class ClickHouseException(int code, string text) : Exception(Sho
     public bool IsAboutTables => code is 16 or 20 or 44 or 47 or 60 && !IsFromView;
 
     /// <summary>A materialized view has failed. The table may have the rows.</summary>
-    public bool IsFromView => Has(InView);
+    public bool IsFromView => ResponseContains(InView);
 
     /// <summary>
     /// The rows or their number are the cause, and nothing was written. The server parses a block, computes its defaults and checks its constraints
     /// before it writes. One shard of a distributed table may fail after another has written.
     /// </summary>
-    public bool IsBatchRejected => (IsAboutValues || HasTooManyPartitions) && !IsFromView && !Has("Received from");
+    public bool IsBatchRejected => (IsAboutValues || HasTooManyPartitions) && !IsFromView && !ResponseContains("Received from");
 
     /// <summary>Has the code of too many parts, but only a smaller batch helps.</summary>
-    private bool HasTooManyPartitions => code == 252 && Has("Too many partitions");
+    private bool HasTooManyPartitions => code == 252 && ResponseContains("Too many partitions");
 
     private bool IsAboutValues => code switch
     {
@@ -39,7 +39,7 @@ internal sealed class ClickHouseException(int code, string text) : Exception(Sho
         69 or 70 or 128 or 131 or 153 or 190 or 321 or 349 or 395 or 407 or 469 => true,
 
         // General codes count only if the server names the field that it was reading.
-        36 or 49 or 53 => Has("the value of key"),
+        36 or 49 or 53 => ResponseContains("the value of key"),
         _ => false,
     };
 
@@ -49,5 +49,5 @@ internal sealed class ClickHouseException(int code, string text) : Exception(Sho
 
     private static string Shorten(string text) => text.Length <= MaxLength ? text : $"{text[..(MaxLength / 2)]} … {text[^(MaxLength / 2)..]}";
 
-    private bool Has(string words) => text.Contains(words, StringComparison.Ordinal);
+    private bool ResponseContains(string words) => text.Contains(words, StringComparison.Ordinal);
 }

@@ -12,8 +12,8 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
     private const string NamedTuples = "input_format_json_named_tuples_as_objects";
     private const string OmittedDefaults = "input_format_defaults_for_omitted_fields";
 
-    private readonly Dictionary<string, string> _names = [];
-    private readonly HashSet<string> _missing = [];
+    private readonly Dictionary<string, string> _tableNamesByTopic = [];
+    private readonly HashSet<string> _missingTables = [];
     private readonly Dictionary<string, SortedSet<string>> _fieldsWithoutColumn = [];
     private ClickHouseServer _server = null!;
     private TableCatalog _tables = null!;
@@ -23,7 +23,7 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
     private bool _createsTables;
 
     /// <summary>Whether the tables were read again since the last batch that was written.</summary>
-    private bool _hasCheckedAgain;
+    private bool _hasRefreshedTables;
 
     /// <summary>The error of a materialized view, and the views that may be its cause, as they were then. Null while no view has failed.</summary>
     private (RetriableException Error, List<MaterializedView> Views)? _failedView;
@@ -49,7 +49,7 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
 
         foreach (var (topic, table) in ClickHouseSinkConnector.PairsOf(config, ClickHouseSinkConnector.TableMap))
         {
-            _names[topic] = table;
+            _tableNamesByTopic[topic] = table;
         }
 
         return Task.CompletedTask;
@@ -85,7 +85,7 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
         }
 
         _tables.ForgetMissing();
-        _hasCheckedAgain = false;
+        _hasRefreshedTables = false;
     }
 
     private static bool IsTemporary(Exception error, CancellationToken cancellation)
@@ -101,7 +101,7 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
         {
             try
             {
-                if (!record.IsTombstone && await MakeRowAsync(record, cancellation) is { } row)
+                if (!record.IsTombstone && await CreateRowAsync(record, cancellation) is { } row)
                 {
                     rows.Add(row);
                 }
@@ -125,16 +125,16 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
 
         foreach (var table in rows.GroupBy(row => row.Table))
         {
-            var statements = await DivideAsync([.. table], cancellation);
+            var statements = await SplitIntoStatementsAsync([.. table], cancellation);
             foreach (var block in statements.SelectMany(statement => statement.Chunk(maxRows)))
             {
-                await WriteBatchAsync(block, row => row.Record, part => InsertAsync(part, cancellation), cancellation);
+                await WriteBatchAsync(block, row => row.Record, part => InsertRowsAsync(part, cancellation), cancellation);
             }
         }
     }
 
     /// <summary>Divides the rows of one table into statements.</summary>
-    private async Task<IEnumerable<IEnumerable<Row>>> DivideAsync(List<Row> rows, CancellationToken cancellation)
+    private async Task<IEnumerable<IEnumerable<Row>>> SplitIntoStatementsAsync(List<Row> rows, CancellationToken cancellation)
     {
         if (await _server.FindSettingAsync(OmittedDefaults, cancellation) == "1" || rows.TrueForAll(row => row.HasColumnsOf(rows[0])))
         {
@@ -162,20 +162,20 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
     }
 
     /// <returns>Null for a record that is left out.</returns>
-    private async ValueTask<Row?> MakeRowAsync(SinkRecord record, CancellationToken cancellation)
+    private async ValueTask<Row?> CreateRowAsync(SinkRecord record, CancellationToken cancellation)
     {
-        var name = _names.GetValueOrDefault(record.Topic, record.Topic);
+        var name = _tableNamesByTopic.GetValueOrDefault(record.Topic, record.Topic);
         var fields = ValueWriter.FieldsOf(record.Value)
             ?? throw new DataException(
                 "The value has no fields. Its converter must bring some, as org.apache.kafka.connect.json.JsonConverter does.");
-        var table = await _tables.FindAsync(name, cancellation) ?? await CreateAsync(name, record, cancellation);
+        var table = await _tables.FindAsync(name, cancellation) ?? await CreateTableIfAllowedAsync(name, record, cancellation);
         if (table is null)
         {
             HandleMissingTable(name, record);
             return null;
         }
 
-        if (_missing.Remove(name))
+        if (_missingTables.Remove(name))
         {
             Context.ReportStatus($"table {name}", null);
         }
@@ -185,7 +185,7 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
         {
             if (!table.Columns.TryGetValue(field, out var type))
             {
-                ReportWithoutColumn(name, field);
+                ReportFieldWithoutColumn(name, field);
             }
             else if (value is not null || type.IsNullable)
             {
@@ -198,7 +198,7 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
             throw new DataException($"No field has a column in the table {name}, which has {string.Join(", ", table.Columns.Keys)}.");
         }
 
-        return new Row(record, name, columnValues.ConvertAll(field => Sql.Name(field.Column)), _writer!.Write(columnValues, record.ValueSchema));
+        return new Row(record, name, columnValues.ConvertAll(field => Sql.QuoteName(field.Column)), _writer!.Write(columnValues, record.ValueSchema));
     }
 
     private void HandleMissingTable(string name, SinkRecord record)
@@ -210,7 +210,7 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
                 $"{problem} Create it, name another in {ClickHouseSinkConnector.TableMap}, or set {ClickHouseSinkConnector.CreatesTables}=true.");
         }
 
-        if (_missing.Add(name))
+        if (_missingTables.Add(name))
         {
             Context.ReportStatus($"table {name}", $"{problem} Its records are left out.");
         }
@@ -218,7 +218,7 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
         Drop(record, problem);
     }
 
-    private void ReportWithoutColumn(string table, string field)
+    private void ReportFieldWithoutColumn(string table, string field)
     {
         if (!_fieldsWithoutColumn.TryGetValue(table, out var fields))
         {
@@ -233,7 +233,7 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
         }
     }
 
-    private async ValueTask<Table?> CreateAsync(string name, SinkRecord record, CancellationToken cancellation)
+    private async ValueTask<Table?> CreateTableIfAllowedAsync(string name, SinkRecord record, CancellationToken cancellation)
     {
         if (!_createsTables)
         {
@@ -245,17 +245,17 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
             throw new DataException($"The table {name} is missing, and this record has no schema to make it of.");
         }
 
-        var statement = TableCreator.StatementFor(name, value.Schema, hasMaps: await _server.HasSettingAsync(TokenSetting, cancellation));
+        var statement = TableCreator.BuildCreateStatement(name, value.Schema, hasMaps: await _server.HasSettingAsync(TokenSetting, cancellation));
         await _server.SendAsync(Encoding.UTF8.GetBytes(statement), "", cancellation);
         _tables.Forget();
         return await _tables.FindAsync(name, cancellation);
     }
 
-    private async Task InsertAsync(IReadOnlyList<Row> rows, CancellationToken cancellation)
+    private async Task InsertRowsAsync(IReadOnlyList<Row> rows, CancellationToken cancellation)
     {
         using var statement = new MemoryStream();
         var columns = string.Join(", ", rows.SelectMany(row => row.Columns).Distinct());
-        statement.Write(Encoding.UTF8.GetBytes($"INSERT INTO {Sql.Name(rows[0].Table)} ({columns}) FORMAT JSONEachRow\n"));
+        statement.Write(Encoding.UTF8.GetBytes($"INSERT INTO {Sql.QuoteName(rows[0].Table)} ({columns}) FORMAT JSONEachRow\n"));
         foreach (var row in rows)
         {
             statement.Write(row.Line);
@@ -264,12 +264,12 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
         try
         {
             var supportsToken = await _server.HasSettingAsync(TokenSetting, cancellation);
-            var token = supportsToken ? $"&{TokenSetting}={TokenOf(rows)}" : "";
+            var token = supportsToken ? $"&{TokenSetting}={CreateDeduplicationToken(rows)}" : "";
             await _server.SendAsync(statement.GetBuffer().AsMemory(0, (int)statement.Length), token, cancellation);
         }
-        catch (ClickHouseException e) when (e.IsAboutTables && !_hasCheckedAgain)
+        catch (ClickHouseException e) when (e.IsAboutTables && !_hasRefreshedTables)
         {
-            _hasCheckedAgain = true;
+            _hasRefreshedTables = true;
             _tables.Forget();
             throw new RetriableException($"The table {rows[0].Table} has changed: {e.Message}", e);
         }
@@ -293,7 +293,7 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
     }
 
     /// <summary>The deduplication token. It is the same for the same records, so that a server that already has them skips them.</summary>
-    private string TokenOf(IReadOnlyList<Row> rows)
+    private string CreateDeduplicationToken(IReadOnlyList<Row> rows)
     {
         var text = new StringBuilder(Context.ConnectorName);
         foreach (var row in rows)

@@ -105,8 +105,8 @@ public sealed class DuckDbDatabaseDialect : DatabaseDialect
     public override string Select(string column, TypeName type) => type.Name switch
     {
         "boolean" or "tinyint" or "smallint" or "integer" or "bigint" or "float" or "double" or "varchar" or "blob" => column,
-        "timestamp with time zone" or "timestamptz" => TimeText($"timezone('UTC', {column})"),
-        "date" or "timestamp" or "timestamp_s" or "timestamp_ms" or "timestamp_ns" => TimeText(column),
+        "timestamp with time zone" or "timestamptz" => CastTimeToText($"timezone('UTC', {column})"),
+        "date" or "timestamp" or "timestamp_s" or "timestamp_ms" or "timestamp_ns" => CastTimeToText(column),
         _ => $"CAST({column} AS VARCHAR)",
     };
 
@@ -156,5 +156,5 @@ public sealed class DuckDbDatabaseDialect : DatabaseDialect
     }
 
     /// <summary>Moves DuckDB's mark for the years before 1 to the end, where PostgreSQL has it.</summary>
-    private static string TimeText(string time) => $@"regexp_replace(CAST({time} AS VARCHAR), ' \(BC\)(.*)', '\1 BC')";
+    private static string CastTimeToText(string time) => $@"regexp_replace(CAST({time} AS VARCHAR), ' \(BC\)(.*)', '\1 BC')";
 }

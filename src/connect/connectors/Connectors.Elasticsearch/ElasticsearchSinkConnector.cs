@@ -13,7 +13,7 @@ public sealed class ElasticsearchSinkConnector : SinkConnector
     public override IEnumerable<ConfigFile> FindFiles(ConfigValues config) => SinkKeys.FindCaFile(config, SinkKeys.TlsPrefix);
 
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) =>
-        new([.. SinkProblems.Of(config)]);
+        new([.. SinkProblems.FindAll(config)]);
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
@@ -22,14 +22,14 @@ public sealed class ElasticsearchSinkConnector : SinkConnector
     }
 
     public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
-        new([.. Enumerable.Repeat(SettingsOfTasks(_config, _config.GetBoolean(SinkKeys.IgnoreKey)), max)]);
+        new([.. Enumerable.Repeat(CreateTaskSettings(_config, _config.GetBoolean(SinkKeys.IgnoreKey)), max)]);
 
     public override SinkTask CreateTask() => new ElasticsearchSinkTask(TimeProvider.System, config => (config, new Targets(config)));
 
     /// <summary>
     /// Defaults the key converter to bytes if keys are ignored, so that they may be in any format. Not if a transform might use them.
     /// </summary>
-    internal static IReadOnlyDictionary<string, string?> SettingsOfTasks(ConfigValues config, bool ignoresKeys)
+    internal static IReadOnlyDictionary<string, string?> CreateTaskSettings(ConfigValues config, bool ignoresKeys)
     {
         var settings = config.Settings.ToDictionary();
         if (ignoresKeys && !settings.ContainsKey("transforms"))

@@ -11,15 +11,15 @@ namespace Milena.Connectors.Elasticsearch;
 internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<ConfigValues, (ConfigValues Config, Targets Targets)> read) : SinkTask
 {
     /// <summary>How often the worker calls a task that has no new records.</summary>
-    private static readonly TimeSpan CalledInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan IdleCallInterval = TimeSpan.FromSeconds(1);
 
     private readonly CancellationTokenSource _ending = new();
     private readonly List<Task<IReadOnlyList<RejectedRecord>>> _requests = [];
-    private readonly Dictionary<Task, int> _sizes = [];
+    private readonly Dictionary<Task, int> _recordCountsByRequest = [];
     private List<Operation> _waiting = [];
     private long _waitingBytes;
     private long _waitingSince;
-    private int _held;
+    private int _bufferedCount;
 
     private ISinkTaskContext _context = null!;
     private SearchServer _server = null!;
@@ -30,12 +30,12 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
     private int _batchSize;
     private long _batchBytes;
     private int _maxRequests;
-    private int _maxHeld;
+    private int _maxBuffered;
     private TimeSpan _linger;
     private TimeSpan _flushTimeout;
     private bool _dropsInvalid;
     private string _onMalformed = "";
-    private bool _reports;
+    private bool _reportsErrors;
 
     public override Task StartAsync(ISinkTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
@@ -51,7 +51,7 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
         // Send upserts one request at a time, because they have no versions that would keep them in order.
         var isUpsert = config.GetString(SinkKeys.WriteMethod).Equals(SinkKeys.Upsert, StringComparison.OrdinalIgnoreCase);
         _maxRequests = isUpsert ? 1 : config.GetInt(SinkKeys.InFlight);
-        _maxHeld = config.GetInt(SinkKeys.Buffered);
+        _maxBuffered = config.GetInt(SinkKeys.Buffered);
         _linger = config.GetMs(SinkKeys.Linger);
         _flushTimeout = config.GetMs(SinkKeys.FlushTimeout);
         _dropsInvalid = config.GetBoolean(SinkKeys.DropInvalid);
@@ -59,7 +59,7 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
 
         var deadLetterTopic = config.Settings.GetValueOrDefault("errors.deadletterqueue.topic.name");
         var logsErrors = bool.TryParse(config.Settings.GetValueOrDefault("errors.log.enable"), out var logs) && logs;
-        _reports = !string.IsNullOrEmpty(deadLetterTopic) || logsErrors;
+        _reportsErrors = !string.IsNullOrEmpty(deadLetterTopic) || logsErrors;
         return Task.CompletedTask;
     }
 
@@ -67,20 +67,20 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
     {
         foreach (var record in records)
         {
-            if (await MakeAsync(record, cancellation) is { } operation)
+            if (await PrepareOperationAsync(record, cancellation) is { } operation)
             {
-                await AddAsync(operation, cancellation);
+                await AddToBatchAsync(operation, cancellation);
             }
         }
 
-        if (_waiting.Count > 0 && _requests.Count < _maxRequests && time.GetElapsedTime(_waitingSince) + CalledInterval > _linger)
+        if (_waiting.Count > 0 && _requests.Count < _maxRequests && time.GetElapsedTime(_waitingSince) + IdleCallInterval > _linger)
         {
-            Send();
+            SendBatch();
         }
 
         foreach (var completedRequest in _requests.Where(request => request.IsCompleted).ToList())
         {
-            await SettleAsync(completedRequest, cancellation);
+            await CompleteRequestAsync(completedRequest, cancellation);
         }
     }
 
@@ -90,17 +90,17 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
         {
             if (_waiting.Count > 0 && _requests.Count < _maxRequests)
             {
-                Send();
+                SendBatch();
             }
 
-            await SettleNextAsync(cancellation);
+            await CompleteNextRequestAsync(cancellation);
         }
     }
 
     /// <summary>Drops the unsent records of these partitions, which now belong to another task.</summary>
     public override ValueTask CloseAsync(IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation)
     {
-        _held -= _waiting.RemoveAll(
+        _bufferedCount -= _waiting.RemoveAll(
             operation => partitions.Contains(new SinkPartition(operation.Record.Origin.Topic, operation.Record.Origin.Partition)));
         _waitingBytes = _waiting.Sum(operation => (long)operation.Lines.Length);
         return ValueTask.CompletedTask;
@@ -117,12 +117,12 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
     }
 
     /// <returns>Null for a skipped record.</returns>
-    private async ValueTask<Operation?> MakeAsync(SinkRecord record, CancellationToken cancellation)
+    private async ValueTask<Operation?> PrepareOperationAsync(SinkRecord record, CancellationToken cancellation)
     {
         try
         {
-            var target = _targets.Of(record.Topic);
-            if (_factory.Make(record, target) is not { } operation)
+            var target = _targets.GetTargetName(record.Topic);
+            if (_factory.CreateOperation(record, target) is not { } operation)
             {
                 return null;
             }
@@ -135,25 +135,25 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
             if (!_dropsInvalid)
             {
                 throw new ConnectException(
-                    $"The record at {Describe(record)} cannot become a document: {e.Message} {SinkKeys.DropInvalid}=true passes over such records.",
+                    $"The record at {DescribePosition(record)} cannot become a document: {e.Message} {SinkKeys.DropInvalid}=true passes over such records.",
                     e);
             }
 
-            await ReportAsync(record, e, cancellation);
+            await ReportSkippedRecordAsync(record, e, cancellation);
             return null;
         }
     }
 
-    private async ValueTask AddAsync(Operation operation, CancellationToken cancellation)
+    private async ValueTask AddToBatchAsync(Operation operation, CancellationToken cancellation)
     {
         if (_waiting.Count > 0 && _waitingBytes + operation.Lines.Length > _batchBytes)
         {
-            await SendInTurnAsync(cancellation);
+            await SendBatchWhenAllowedAsync(cancellation);
         }
 
-        while (_held >= _maxHeld && _requests.Count > 0)
+        while (_bufferedCount >= _maxBuffered && _requests.Count > 0)
         {
-            await SettleNextAsync(cancellation);
+            await CompleteNextRequestAsync(cancellation);
         }
 
         if (_waiting.Count == 0)
@@ -163,40 +163,40 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
 
         _waiting.Add(operation);
         _waitingBytes += operation.Lines.Length;
-        _held++;
+        _bufferedCount++;
         if (_waiting.Count >= _batchSize)
         {
-            await SendInTurnAsync(cancellation);
+            await SendBatchWhenAllowedAsync(cancellation);
         }
     }
 
-    private async ValueTask SendInTurnAsync(CancellationToken cancellation)
+    private async ValueTask SendBatchWhenAllowedAsync(CancellationToken cancellation)
     {
         while (_requests.Count >= _maxRequests)
         {
-            await SettleNextAsync(cancellation);
+            await CompleteNextRequestAsync(cancellation);
         }
 
-        Send();
+        SendBatch();
     }
 
-    private void Send()
+    private void SendBatch()
     {
         var operations = _waiting;
         _waiting = [];
         _waitingBytes = 0;
         var request = _sender.SendAsync(operations, _ending.Token);
         _requests.Add(request);
-        _sizes.Add(request, operations.Count);
+        _recordCountsByRequest.Add(request, operations.Count);
     }
 
     /// <summary>Waits until a request ends.</summary>
-    private async ValueTask SettleNextAsync(CancellationToken cancellation)
+    private async ValueTask CompleteNextRequestAsync(CancellationToken cancellation)
     {
         try
         {
             var request = await Task.WhenAny(_requests).WaitAsync(_flushTimeout, time, cancellation);
-            await SettleAsync(request, cancellation);
+            await CompleteRequestAsync(request, cancellation);
         }
         catch (TimeoutException e)
         {
@@ -205,42 +205,42 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
         }
     }
 
-    private async ValueTask SettleAsync(Task<IReadOnlyList<RejectedRecord>> request, CancellationToken cancellation)
+    private async ValueTask CompleteRequestAsync(Task<IReadOnlyList<RejectedRecord>> request, CancellationToken cancellation)
     {
         _requests.Remove(request);
-        _sizes.Remove(request, out var size);
-        _held -= size;
+        _recordCountsByRequest.Remove(request, out var size);
+        _bufferedCount -= size;
         foreach (var (record, reason) in await request)
         {
             if (_onMalformed == SinkKeys.Fail)
             {
                 throw new ConnectException(
-                    $"{_server.Name} refuses the document of the record at {Describe(record)}: {reason}. "
+                    $"{_server.Name} refuses the document of the record at {DescribePosition(record)}: {reason}. "
                     + $"{SinkKeys.OnMalformed}={SinkKeys.Ignore} passes over such records.");
             }
 
             if (_onMalformed == SinkKeys.Warn)
             {
-                IsRefused(_context.Logger, Describe(record), reason);
+                IsRefused(_context.Logger, DescribePosition(record), reason);
             }
 
-            await ReportAsync(record, new DataException($"{_server.Name} refuses the document: {reason}"), cancellation);
+            await ReportSkippedRecordAsync(record, new DataException($"{_server.Name} refuses the document: {reason}"), cancellation);
         }
     }
 
     /// <summary>Rejects a skipped record if a dead letter queue or error logging is configured, and otherwise only counts it.</summary>
-    private ValueTask ReportAsync(SinkRecord record, DataException cause, CancellationToken cancellation)
+    private ValueTask ReportSkippedRecordAsync(SinkRecord record, DataException cause, CancellationToken cancellation)
     {
-        if (_reports)
+        if (_reportsErrors)
         {
             return _context.RejectAsync(record, cause, cancellation);
         }
 
-        _context.ReportDropped(Describe(record), cause.Message);
+        _context.ReportDropped(DescribePosition(record), cause.Message);
         return ValueTask.CompletedTask;
     }
 
-    private static string Describe(SinkRecord record) => $"{record.Origin.Topic}-{record.Origin.Partition}@{record.LogOffset}";
+    private static string DescribePosition(SinkRecord record) => $"{record.Origin.Topic}-{record.Origin.Partition}@{record.LogOffset}";
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The document of the record at {Place} is refused: {Reason}")]
     private static partial void IsRefused(ILogger log, string place, string reason);

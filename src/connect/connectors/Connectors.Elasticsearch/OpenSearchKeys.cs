@@ -18,7 +18,7 @@ internal static class OpenSearchKeys
     private const string NoTemplate = "It is not supported: create the template yourself, or leave it out for one that is made";
 
     /// <summary>The settings that mean the same in both connectors.</summary>
-    private static readonly string[] Shared =
+    private static readonly string[] SharedKeys =
     [
         SinkKeys.Urls, SinkKeys.User, SinkKeys.Secret, SinkKeys.BatchSize, SinkKeys.InFlight, SinkKeys.Buffered, SinkKeys.Linger,
         SinkKeys.FlushTimeout, SinkKeys.Retries, SinkKeys.Backoff, SinkKeys.ConnectTimeout, SinkKeys.ReadTimeout,
@@ -40,7 +40,7 @@ internal static class OpenSearchKeys
 
     public static ConfigDefinition Definition { get; } =
     [
-        .. Shared.Select(GetSharedKey),
+        .. SharedKeys.Select(GetSharedKey),
         .. SinkKeys.Definition.Where(key => key.Name.StartsWith(SinkKeys.TlsPrefix, StringComparison.Ordinal))
             .Select(key => key with { Name = TlsPrefix + key.Name[SinkKeys.TlsPrefix.Length..] }),
         new(WriteMethod, ConfigType.String, "insert replaces documents, upsert changes the fields that a record has.")
@@ -96,7 +96,7 @@ internal static class OpenSearchKeys
     public static (ConfigValues Config, Targets Targets) Read(ConfigValues config)
     {
         var settings = config.Settings.Where(setting => SinkKeys.Definition.Find(setting.Key) is null).ToDictionary();
-        foreach (var name in Shared)
+        foreach (var name in SharedKeys)
         {
             settings[name] = config.Find(name);
         }

@@ -28,7 +28,7 @@ public sealed class OpenSearchSinkConnector : SinkConnector
     public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation)
     {
         var ignoresKeys = OpenSearchKeys.Read(_config).Config.GetBoolean(SinkKeys.IgnoreKey);
-        return new([.. Enumerable.Repeat(ElasticsearchSinkConnector.SettingsOfTasks(_config, ignoresKeys), max)]);
+        return new([.. Enumerable.Repeat(ElasticsearchSinkConnector.CreateTaskSettings(_config, ignoresKeys), max)]);
     }
 
     public override SinkTask CreateTask() => new ElasticsearchSinkTask(TimeProvider.System, OpenSearchKeys.Read);

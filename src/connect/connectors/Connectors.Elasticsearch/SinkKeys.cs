@@ -57,7 +57,7 @@ internal static class SinkKeys
 
     private const int MsPerDay = 24 * 60 * 60 * 1000;
     private const int MaxPartLength = 100;
-    private const string NotInStreams = "\\/*?\"<>| ,#-:";
+    private const string ForbiddenStreamCharacters = "\\/*?\"<>| ,#-:";
     private const string NoKerberos = "Kerberos is not supported: authenticate with a name and a password";
     private const string CaFile = "ssl.ca.location";
     private const string Connector = "Connector";
@@ -114,11 +114,11 @@ internal static class SinkKeys
         },
         new(StreamDataset, ConfigType.String, "The second part of a data stream's name.")
         {
-            Default = "", Importance = ConfigImportance.Low, Group = Connector, FindProblem = value => WrongPart((string)value)
+            Default = "", Importance = ConfigImportance.Low, Group = Connector, FindProblem = value => FindStreamNameProblem((string)value)
         },
         new(StreamNamespace, ConfigType.String, "The third part of a data stream's name.")
         {
-            Default = TopicVariable, Importance = ConfigImportance.Low, Group = Connector, FindProblem = value => WrongPart((string)value)
+            Default = TopicVariable, Importance = ConfigImportance.Low, Group = Connector, FindProblem = value => FindStreamNameProblem((string)value)
         },
         new(
             StreamTimestamp,
@@ -271,7 +271,7 @@ internal static class SinkKeys
 
     /// <param name="text">An address as users write it, possibly without http://.</param>
     /// <returns>The address with a trailing slash, and without user and password. Null if it is invalid.</returns>
-    public static Uri? AddressOf(string text)
+    public static Uri? ParseAddress(string text)
     {
         var withScheme = text.Contains("://", StringComparison.Ordinal) ? text : $"http://{text}";
         if (!Uri.TryCreate(withScheme, UriKind.Absolute, out var url))
@@ -295,10 +295,10 @@ internal static class SinkKeys
             return "It must name a server";
         }
 
-        return urls.Any(url => AddressOf(url) is null) ? "An address looks like http://host:9200" : null;
+        return urls.Any(url => ParseAddress(url) is null) ? "An address looks like http://host:9200" : null;
     }
 
-    private static string? WrongPart(string text)
+    private static string? FindStreamNameProblem(string text)
     {
         if (text.Length > MaxPartLength)
         {
@@ -311,9 +311,9 @@ internal static class SinkKeys
             return "It must be in lower case";
         }
 
-        if (literalText.AsSpan().ContainsAny(NotInStreams))
+        if (literalText.AsSpan().ContainsAny(ForbiddenStreamCharacters))
         {
-            return $"It must have none of the characters {NotInStreams}";
+            return $"It must have none of the characters {ForbiddenStreamCharacters}";
         }
 
         return null;

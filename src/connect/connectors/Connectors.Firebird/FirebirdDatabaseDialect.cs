@@ -12,10 +12,10 @@ namespace Milena.Connectors.Firebird;
 public sealed class FirebirdDatabaseDialect : DatabaseDialect
 {
     private const int UnknownTable = 335544580;
-    private const int Digits = 18;
+    private const int MaxPrecision = 18;
 
-    /// <summary>The scale of a new column for decimals that have none, or more than <see cref="Digits"/>.</summary>
-    private const int FreeScale = 6;
+    /// <summary>The scale of a new column for decimals that have none, or more than <see cref="MaxPrecision"/>.</summary>
+    private const int FallbackScale = 6;
 
     /// <summary>Network errors, a database or connection that was shut down, deadlocks, lock conflicts and their timeout.</summary>
     private static readonly HashSet<int> TransientErrors =
@@ -134,7 +134,7 @@ public sealed class FirebirdDatabaseDialect : DatabaseDialect
     {
         // The provider takes 16 bytes for a GUID.
         { Name: "varbinary", First: 16 } => $"CAST({column} AS VARCHAR(17) CHARACTER SET OCTETS)",
-        { Name: "int128" or "decfloat" or "time with time zone" } or { Name: "decimal" or "numeric", First: > Digits } =>
+        { Name: "int128" or "decfloat" or "time with time zone" } or { Name: "decimal" or "numeric", First: > MaxPrecision } =>
             $"CAST({column} AS VARCHAR(80))",
         { Name: "timestamp with time zone" } => $"CAST(SUBSTRING(CAST({column} AT TIME ZONE '+00:00' AS VARCHAR(80)) FROM 1 FOR 24) AS TIMESTAMP)",
         _ => column,
@@ -152,27 +152,27 @@ public sealed class FirebirdDatabaseDialect : DatabaseDialect
             (_, DateTimeOffset moment) => new FbZonedDateTime(moment.UtcDateTime, "UTC"),
 
             // The provider would cut the decimals that the column lacks.
-            (BigDecimal number, _) when type is { First: <= Digits, Second: { } scale } =>
+            (BigDecimal number, _) when type is { First: <= MaxPrecision, Second: { } scale } =>
                 decimal.Round((decimal)number, scale, MidpointRounding.AwayFromZero),
             (BigDecimal, string) => throw new DataException("Firebird's provider writes at most 28 digits."),
             (_, var other) => other,
         };
     }
 
-    public override bool IsPassing(DbException error) => Numbers(error).Any(TransientErrors.Contains);
+    public override bool IsPassing(DbException error) => GetErrorCodes(error).Any(TransientErrors.Contains);
 
     /// <remarks>SQLSTATE class 22 is a data exception, and class 23 a constraint violation.</remarks>
     public override bool IsDataError(DbException error) => error is FbException { SQLSTATE: ['2', '2' or '3', ..] };
 
-    public override bool IsMissingTable(DbException error) => Numbers(error).Contains(UnknownTable);
+    public override bool IsMissingTable(DbException error) => GetErrorCodes(error).Contains(UnknownTable);
 
     private static string FormatDecimalType(ColumnType type)
     {
-        var scale = type.Scale > Digits ? FreeScale : type.Scale;
-        return string.Create(CultureInfo.InvariantCulture, $"DECIMAL({Digits},{scale})");
+        var scale = type.Scale > MaxPrecision ? FallbackScale : type.Scale;
+        return string.Create(CultureInfo.InvariantCulture, $"DECIMAL({MaxPrecision},{scale})");
     }
 
-    private static IEnumerable<int> Numbers(DbException error)
+    private static IEnumerable<int> GetErrorCodes(DbException error)
     {
         if (error is not FbException firebirdError)
         {

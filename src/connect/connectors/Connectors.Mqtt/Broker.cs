@@ -33,7 +33,7 @@ internal sealed class Broker
                 throw new ConfigException(MqttConfig.Servers, server, "An address looks like tcp://host:1883 or ssl://host:8883.");
             }
 
-            _servers.Add(($"{address.Scheme}://{address.Authority}", OptionsOf(config, address)));
+            _servers.Add(($"{address.Scheme}://{address.Authority}", CreateClientOptions(config, address)));
         }
     }
 
@@ -70,7 +70,7 @@ internal sealed class Broker
             }
             catch (Exception e) when (e is not ConnectException && !cancellation.IsCancellationRequested)
             {
-                if (Causes(e).OfType<AuthenticationException>().FirstOrDefault() is { } untrusted)
+                if (EnumerateCauses(e).OfType<AuthenticationException>().FirstOrDefault() is { } untrusted)
                 {
                     throw new ConnectException($"No secure connection to {name}: {untrusted.Message}", e);
                 }
@@ -91,7 +91,7 @@ internal sealed class Broker
         void AddReason(string name, string reason) => reasons.Add(_servers.Count == 1 ? reason : $"{name}: {reason}");
     }
 
-    private static IEnumerable<Exception> Causes(Exception? error)
+    private static IEnumerable<Exception> EnumerateCauses(Exception? error)
     {
         for (; error is not null; error = error.InnerException)
         {
@@ -104,7 +104,7 @@ internal sealed class Broker
             or MqttClientConnectResultCode.ClientIdentifierNotValid or MqttClientConnectResultCode.UnsupportedProtocolVersion
             or MqttClientConnectResultCode.BadAuthenticationMethod;
 
-    private MqttClientOptions OptionsOf(ConfigValues config, Uri address)
+    private MqttClientOptions CreateClientOptions(ConfigValues config, Uri address)
     {
         var (isSecure, isWeb) = address.Scheme switch
         {
@@ -133,8 +133,8 @@ internal sealed class Broker
             Credentials = credentials,
             CleanSession = isClean,
             SessionExpiryInterval = sessionExpiry,
-            KeepAlivePeriod = MqttConfig.KeepAliveOf(config),
-            Timeout = MqttConfig.ConnectTimeoutOf(config),
+            KeepAlivePeriod = MqttConfig.GetKeepAlive(config),
+            Timeout = MqttConfig.GetConnectTimeout(config),
             WillTopic = willTopic,
             WillPayload = willPayload,
             WillQualityOfServiceLevel = (MqttQualityOfServiceLevel)config.GetInt(MqttConfig.WillQos),

@@ -35,7 +35,7 @@ internal static class MqttConfig
     private const string KeepAliveMs = "connect.mqtt.keep.alive";
 
     /// <summary>Stream Reactor's names for the same settings.</summary>
-    private static readonly Dictionary<string, string> OtherNames = new()
+    private static readonly Dictionary<string, string> StreamReactorNames = new()
     {
         [Servers] = "connect.mqtt.hosts",
         [User] = "connect.mqtt.username",
@@ -111,11 +111,11 @@ internal static class MqttConfig
         ];
         ConfigDefinition all = [];
         all.AddRange(keys);
-        all.AddRange(keys.Where(key => OtherNames.ContainsKey(key.Name))
-            .Select(key => Other(OtherNames[key.Name], key.Type, $"As {key.Name}.") with { IsPath = key.IsPath }));
-        all.Add(Other(KeyFile, ConfigType.String, $"The private key, where {OtherNames[KeyStore]} has only the certificate.") with { IsPath = true });
-        all.Add(Other(ConnectTimeoutMs, ConfigType.Long, $"As {ConnectTimeout}, in milliseconds."));
-        all.Add(Other(KeepAliveMs, ConfigType.Long, $"As {KeepAlive}, in milliseconds."));
+        all.AddRange(keys.Where(key => StreamReactorNames.ContainsKey(key.Name))
+            .Select(key => CreateStreamReactorKey(StreamReactorNames[key.Name], key.Type, $"As {key.Name}.") with { IsPath = key.IsPath }));
+        all.Add(CreateStreamReactorKey(KeyFile, ConfigType.String, $"The private key, where {StreamReactorNames[KeyStore]} has only the certificate.") with { IsPath = true });
+        all.Add(CreateStreamReactorKey(ConnectTimeoutMs, ConfigType.Long, $"As {ConnectTimeout}, in milliseconds."));
+        all.Add(CreateStreamReactorKey(KeepAliveMs, ConfigType.Long, $"As {KeepAlive}, in milliseconds."));
         return all;
     }
 
@@ -132,7 +132,7 @@ internal static class MqttConfig
     /// <summary>A setting by any of its names; null where it is empty.</summary>
     public static string? FindAny(this ConfigValues config, string name)
     {
-        if (OtherNames.TryGetValue(name, out var alias) && config.Find(alias) is { Length: > 0 } aliasValue)
+        if (StreamReactorNames.TryGetValue(name, out var alias) && config.Find(alias) is { Length: > 0 } aliasValue)
         {
             return aliasValue;
         }
@@ -145,9 +145,9 @@ internal static class MqttConfig
 
     /// <summary>Checks the settings that the source and the sink share.</summary>
     public static IReadOnlyList<ConfigProblem> FindProblems(ConfigValues config) =>
-        [.. ConfigChecks.ProblemsOf(Servers, () => _ = new Broker(config, "check")), .. ConfigChecks.ProblemsOf(Qos, () => QosOf(config))];
+        [.. ConfigChecks.ProblemsOf(Servers, () => _ = new Broker(config, "check")), .. ConfigChecks.ProblemsOf(Qos, () => GetQos(config))];
 
-    public static int QosOf(ConfigValues config)
+    public static int GetQos(ConfigValues config)
     {
         var text = config.FindAny(Qos)!;
         if (text is not ("0" or "1" or "2"))
@@ -158,12 +158,12 @@ internal static class MqttConfig
         return text[0] - '0';
     }
 
-    public static TimeSpan ConnectTimeoutOf(ConfigValues config) => Time(config, ConnectTimeoutMs, ConnectTimeout);
+    public static TimeSpan GetConnectTimeout(ConfigValues config) => GetDuration(config, ConnectTimeoutMs, ConnectTimeout);
 
     /// <summary>The protocol counts whole seconds.</summary>
-    public static TimeSpan KeepAliveOf(ConfigValues config)
+    public static TimeSpan GetKeepAlive(ConfigValues config)
     {
-        var seconds = Math.Ceiling(Time(config, KeepAliveMs, KeepAlive).TotalSeconds);
+        var seconds = Math.Ceiling(GetDuration(config, KeepAliveMs, KeepAlive).TotalSeconds);
         return TimeSpan.FromSeconds(Math.Clamp(seconds, 1, ushort.MaxValue));
     }
 
@@ -176,7 +176,7 @@ internal static class MqttConfig
         return result;
     }
 
-    private static ConfigKey Other(string name, ConfigType type, string documentation) =>
+    private static ConfigKey CreateStreamReactorKey(string name, ConfigType type, string documentation) =>
         new(name, type, documentation)
         {
             Group = "Stream Reactor",
@@ -184,7 +184,7 @@ internal static class MqttConfig
             IsVisible = config => config.Find(name) is not null
         };
 
-    private static TimeSpan Time(ConfigValues config, string millisecondsKey, string secondsKey)
+    private static TimeSpan GetDuration(ConfigValues config, string millisecondsKey, string secondsKey)
     {
         if (config.Find(millisecondsKey) is not null)
         {

@@ -20,13 +20,13 @@ internal static class TlsFiles
         X509Certificate2Collection? roots = null;
         if (config.FindAny(MqttConfig.TrustStore) is { } path)
         {
-            roots = Open(MqttConfig.TrustStore, path, () => ReadRoots(path, config.Find(MqttConfig.TrustStoreSecret)));
+            roots = ReadConfiguredFile(MqttConfig.TrustStore, path, () => ReadRoots(path, config.Find(MqttConfig.TrustStoreSecret)));
         }
 
         DefaultMqttCertificatesProvider? clientCertificates = null;
         if (config.FindAny(MqttConfig.KeyStore) is { } keyStore)
         {
-            var certificate = Open(MqttConfig.KeyStore, keyStore, () => ReadOwn(keyStore, config));
+            var certificate = ReadConfiguredFile(MqttConfig.KeyStore, keyStore, () => ReadClientCertificate(keyStore, config));
             clientCertificates = new DefaultMqttCertificatesProvider([certificate]);
         }
 
@@ -40,7 +40,7 @@ internal static class TlsFiles
         };
     }
 
-    private static T Open<T>(string setting, string path, Func<T> read)
+    private static T ReadConfiguredFile<T>(string setting, string path, Func<T> read)
     {
         try
         {
@@ -72,7 +72,7 @@ internal static class TlsFiles
         return roots;
     }
 
-    private static X509Certificate2 ReadOwn(string path, ConfigValues config)
+    private static X509Certificate2 ReadClientCertificate(string path, ConfigValues config)
     {
         if (!IsPem(path))
         {

@@ -9,17 +9,17 @@ internal sealed class MySqlSettings(ConfigValues config, string connector)
 {
     public string Connector { get; } = connector;
 
-    public Schema SourceSchema { get; } = Origin.SchemaOf(connector);
+    public Schema SourceSchema { get; } = Origin.CreateSchema(connector);
 
     public uint ServerId { get; } = ReadOrGenerateServerId(config);
 
-    public bool Locks { get; } = Lower(config, MySqlConfig.Locking) != "none";
+    public bool Locks { get; } = ReadLowerCase(config, MySqlConfig.Locking) != "none";
 
     public int LockSeconds { get; } = (int)Math.Ceiling(config.GetMs(MySqlConfig.LockTimeout).TotalSeconds);
 
-    public bool HasPreciseUnsigned { get; } = Lower(config, MySqlConfig.Unsigned) == "precise";
+    public bool HasPreciseUnsigned { get; } = ReadLowerCase(config, MySqlConfig.Unsigned) == "precise";
 
-    public bool Has(TableName table) =>
+    public bool IsCaptured(TableName table) =>
         table.Database is not ("mysql" or "sys" or "information_schema" or "performance_schema") && HasTable(table.Database, table.Name);
 
     private static uint ReadOrGenerateServerId(ConfigValues config)

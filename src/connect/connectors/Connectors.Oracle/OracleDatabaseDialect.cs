@@ -168,7 +168,7 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
         var oracle = (OracleParameter)parameter;
         if (value is BigDecimal number)
         {
-            oracle.Value = TextOf(number, type);
+            oracle.Value = FormatNumber(number, type);
         }
         else if (value is null or float or double)
         {
@@ -231,7 +231,7 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
     }
 
     /// <exception cref="DataException">Oracle would silently round the number.</exception>
-    private static string TextOf(BigDecimal number, TypeName type)
+    private static string FormatNumber(BigDecimal number, TypeName type)
     {
         // A NUMBER has 20 pairs of digits, aligned at the decimal point. It is at least 1E-130, and below 1E126.
         var parts = number.ToString().TrimStart('-').Split('.');

@@ -11,11 +11,11 @@ internal sealed class CaptureSettings(ConfigValues config) : ChangeSettings(conf
 
     public string Publication { get; } = config.GetString(CaptureConfig.Publication);
 
-    public string CreatePublication { get; } = Lower(config, CaptureConfig.CreatePublication);
+    public string CreatePublication { get; } = ReadLowerCase(config, CaptureConfig.CreatePublication);
 
     public bool PublishesThroughRoot { get; } = config.GetBoolean(CaptureConfig.ThroughRoot);
 
-    public bool HasNumericIntervals { get; } = Lower(config, CaptureConfig.Intervals) == "numeric";
+    public bool HasNumericIntervals { get; } = ReadLowerCase(config, CaptureConfig.Intervals) == "numeric";
 
     public string Unavailable { get; } = config.GetString(CaptureConfig.Unavailable);
 

@@ -8,7 +8,7 @@ namespace Milena.Connectors.S3;
 /// <param name="Objects">The maximum number of open objects.</param>
 internal sealed record CompletionRules(int Records, TimeSpan Interval, TimeSpan Schedule, TimeZoneInfo Zone, bool EndsWithFolder, int Objects)
 {
-    private const int UsualObjects = 1000;
+    private const int DefaultMaxOpenObjects = 1000;
 
     public static CompletionRules From(ConfigValues config)
     {
@@ -16,15 +16,15 @@ internal sealed record CompletionRules(int Records, TimeSpan Interval, TimeSpan 
         var objects = config.GetInt(SinkConfig.MaxOpenFiles);
         return new CompletionRules(
             config.GetInt(SinkConfig.FlushSize),
-            PeriodOf(interval),
-            PeriodOf(config.GetLong(SinkConfig.RotateSchedule)),
+            ToPeriod(interval),
+            ToPeriod(config.GetLong(SinkConfig.RotateSchedule)),
             Zones.Find(config.GetString(PartitionConfig.TimeZone))!,
             EndsWithFolder: interval > 0 && PartitionConfig.IsByTime(config) && config.GetBoolean(SinkConfig.RotateOnChange),
-            Objects: objects > 0 ? objects : UsualObjects);
+            Objects: objects > 0 ? objects : DefaultMaxOpenObjects);
     }
 
-    public DateTimeOffset NextTime(DateTimeOffset now) => Schedule == TimeSpan.MaxValue ? DateTimeOffset.MaxValue : Zone.NextPeriod(now, Schedule);
+    public DateTimeOffset GetNextScheduledTime(DateTimeOffset now) => Schedule == TimeSpan.MaxValue ? DateTimeOffset.MaxValue : Zone.NextPeriod(now, Schedule);
 
-    private static TimeSpan PeriodOf(long ms) =>
+    private static TimeSpan ToPeriod(long ms) =>
         ms > 0 && ms < TimeSpan.MaxValue.TotalMilliseconds ? TimeSpan.FromMilliseconds(ms) : TimeSpan.MaxValue;
 }

@@ -14,7 +14,7 @@ internal sealed class NullRules(ConfigValues config)
 
     public string Folder { get; } = config.GetString(SinkConfig.TombstoneFolder);
 
-    public ValueTask PassOverAsync(SinkRecord record, ISinkTaskContext context, CancellationToken cancellation)
+    public ValueTask SkipOrRejectAsync(SinkRecord record, ISinkTaskContext context, CancellationToken cancellation)
     {
         var isError = _behaviour == "fail";
         if (!isError && !_reports)

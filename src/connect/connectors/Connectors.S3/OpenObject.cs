@@ -26,7 +26,7 @@ internal sealed class OpenObject(string name, string topic, Schema? schema, IRea
 
     public long Bytes => _parts.Sum(part => part.Staged.Length);
 
-    public bool Takes(SinkRecord record) => _parts.TrueForAll(part => part.Content.Takes(part.Definition.View(record).Schema));
+    public bool CanAccept(SinkRecord record) => _parts.TrueForAll(part => part.Content.Takes(part.Definition.View(record).Schema));
 
     /// <exception cref="DataException">The format cannot hold the record. The object is unchanged.</exception>
     public void Add(SinkRecord record, ArrayBufferWriter<byte> scratch)

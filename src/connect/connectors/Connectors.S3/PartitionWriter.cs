@@ -14,26 +14,26 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
     /// <summary>Larger objects are sent one at a time, because each upload needs memory.</summary>
     private const long SmallBytes = 1024 * 1024;
 
-    private readonly Dictionary<string, OpenObject> _open = [];
+    private readonly Dictionary<string, OpenObject> _openObjects = [];
     private readonly ArrayBufferWriter<byte> _scratch = new();
     private readonly CompletionRules _rules = sink.Rules;
     private readonly PartitionFeed? _feed = sink.Tables is { } tables ? new(tables) : null;
     private string? _lastFolder;
     private DateTimeOffset _startedAt;
-    private DateTimeOffset _due;
-    private long _first;
-    private long _next;
-    private int _count;
+    private DateTimeOffset _scheduledRotation;
+    private long _firstOffset;
+    private long _nextOffset;
+    private int _recordCount;
     private bool _isCompleting;
 
     /// <summary>Stored objects with the names of the open ones have the same records, and then lost ones, so they must stay.</summary>
     private bool _endsAtFork;
 
     /// <summary>An earlier task, or an earlier try, may have sent parts of the next objects.</summary>
-    private bool _mayBeLeft = true;
+    private bool _mayHaveOrphanedParts = true;
 
     /// <summary>The offset from which records must be read again after a crash; null if all are in the store.</summary>
-    public long? FirstWaiting => _open.Count > 0 ? _first : null;
+    public long? FirstWaiting => _openObjects.Count > 0 ? _firstOffset : null;
 
     /// <param name="isAgain">Whether this is a retry, so that the task may already have the record.</param>
     /// <exception cref="RetriableException">The store is unavailable. The record must be delivered again.</exception>
@@ -41,10 +41,10 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
     {
         if (_isCompleting)
         {
-            await CompleteAsync(cancellation);
+            await CompleteOpenObjectsAsync(cancellation);
         }
 
-        if (record.Origin.Offset < _next)
+        if (record.Origin.Offset < _nextOffset)
         {
             if (isAgain)
             {
@@ -52,54 +52,54 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
             }
 
             // The offset went back, so the topic was deleted and created again.
-            await CompleteAsync(cancellation);
+            await CompleteOpenObjectsAsync(cancellation);
         }
 
         var hasRepeatableNames = _feed is null && sink.IsRepeatable;
-        if (_open.Count > 0 && hasRepeatableNames && IsAfterFork(record))
+        if (_openObjects.Count > 0 && hasRepeatableNames && IsAfterFork(record))
         {
             _endsAtFork = true;
-            await CompleteAsync(cancellation);
+            await CompleteOpenObjectsAsync(cancellation);
         }
 
-        var isInTable = _feed is not null && await _feed.HasAsync(record, cancellation);
+        var isInTable = _feed is not null && await _feed.IsAlreadyInTableAsync(record, cancellation);
         if (!isInTable && await FindPlaceAsync(record, now, cancellation) is { } place)
         {
             await AppendToObjectAsync(record, place, now, cancellation);
         }
 
-        _next = record.Origin.Offset + 1;
-        if (_count >= _rules.Records)
+        _nextOffset = record.Origin.Offset + 1;
+        if (_recordCount >= _rules.Records)
         {
-            await CompleteAsync(cancellation);
+            await CompleteOpenObjectsAsync(cancellation);
         }
     }
 
     /// <summary>Completes the open objects if their time is up.</summary>
     /// <exception cref="RetriableException">The store is unavailable.</exception>
-    public async ValueTask PassTimeAsync(DateTimeOffset now, CancellationToken cancellation)
+    public async ValueTask RotateIfDueAsync(DateTimeOffset now, CancellationToken cancellation)
     {
-        if (_isCompleting || (_open.Count > 0 && IsTimeUp(now)))
+        if (_isCompleting || (_openObjects.Count > 0 && IsTimeUp(now)))
         {
-            await CompleteAsync(cancellation);
+            await CompleteOpenObjectsAsync(cancellation);
         }
     }
 
     public void Dispose()
     {
-        foreach (var openObject in _open.Values)
+        foreach (var openObject in _openObjects.Values)
         {
             openObject.Dispose();
         }
 
-        _open.Clear();
+        _openObjects.Clear();
     }
 
     /// <summary>Whether a fork lies between the first record of the open objects and this one.</summary>
     private bool IsAfterFork(SinkRecord record)
     {
         var recordShift = record.Origin.Offset - record.LogOffset;
-        var firstShift = _first - record.History.ToLogOffset(_first);
+        var firstShift = _firstOffset - record.History.ToLogOffset(_firstOffset);
         return recordShift != firstShift;
     }
 
@@ -110,18 +110,18 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
         {
             if (record.Value is null && !sink.Nulls.AreWritten)
             {
-                await sink.Nulls.PassOverAsync(record, sink.Context, cancellation);
+                await sink.Nulls.SkipOrRejectAsync(record, sink.Context, cancellation);
                 return null;
             }
 
             if (record.Value is null)
             {
-                return new Place(sink.Names.FolderOf(record, sink.Nulls.Folder), record.Timestamp ?? now);
+                return new Place(sink.Names.GetFolderPath(record, sink.Nulls.Folder), record.Timestamp ?? now);
             }
 
-            var time = sink.Clock.TimeOf(record, now);
+            var time = sink.Clock.GetTime(record, now);
             var folder = sink.Partitioner.FolderOf(record, time);
-            return new Place(sink.Names.FolderOf(record, folder), time);
+            return new Place(sink.Names.GetFolderPath(record, folder), time);
         }
         catch (DataException e)
         {
@@ -133,13 +133,13 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
     /// <summary>These rotations follow the wall clock. If it is set back, they end the objects instead of waiting for it.</summary>
     private bool IsTimeUp(DateTimeOffset now)
     {
-        var hasLeftPeriod = now >= _due || _rules.NextTime(now) < _due;
+        var hasLeftPeriod = now >= _scheduledRotation || _rules.GetNextScheduledTime(now) < _scheduledRotation;
         return hasLeftPeriod || (sink.Clock.IsWallclock && (now - _startedAt).Duration() >= _rules.Interval);
     }
 
-    private bool EndsBefore(SinkRecord record, Place place, DateTimeOffset now)
+    private bool NeedsRotationBefore(SinkRecord record, Place place, DateTimeOffset now)
     {
-        if (now >= _due || place.Time - _startedAt >= _rules.Interval)
+        if (now >= _scheduledRotation || place.Time - _startedAt >= _rules.Interval)
         {
             return true;
         }
@@ -149,28 +149,28 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
             return true;
         }
 
-        if (!_open.TryGetValue(place.Folder, out var open))
+        if (!_openObjects.TryGetValue(place.Folder, out var open))
         {
-            return _open.Count >= _rules.Objects;
+            return _openObjects.Count >= _rules.Objects;
         }
 
-        return !sink.Schemas.Takes(open.Schema, record.ValueSchema)
-            || !open.Takes(SchemaChangePolicy.Fit(open.Schema, record));
+        return !sink.Schemas.CanAccept(open.Schema, record.ValueSchema)
+            || !open.CanAccept(SchemaChangePolicy.ProjectRecord(open.Schema, record));
     }
 
     private async ValueTask AppendToObjectAsync(SinkRecord record, Place place, DateTimeOffset now, CancellationToken cancellation)
     {
-        var needsRotation = _open.Count > 0 && EndsBefore(record, place, now);
-        var open = needsRotation ? null : _open.GetValueOrDefault(place.Folder);
+        var needsRotation = _openObjects.Count > 0 && NeedsRotationBefore(record, place, now);
+        var open = needsRotation ? null : _openObjects.GetValueOrDefault(place.Folder);
         var isNew = open is null;
         try
         {
-            open ??= new OpenObject(sink.NameOf(record, place.Folder), record.Topic, record.ValueSchema, sink.PartsOf(record), sink.Area);
-            open.Add(SchemaChangePolicy.Fit(open.Schema, record), _scratch);
+            open ??= new OpenObject(sink.GetObjectName(record, place.Folder), record.Topic, record.ValueSchema, sink.GetParts(record), sink.Area);
+            open.Add(SchemaChangePolicy.ProjectRecord(open.Schema, record), _scratch);
             if (needsRotation)
             {
                 // Complete the old objects only now, so that a record that cannot be written does not complete them.
-                await CompleteAsync(cancellation);
+                await CompleteOpenObjectsAsync(cancellation);
             }
         }
         catch (Exception e)
@@ -189,57 +189,57 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
             return;
         }
 
-        if (_open.Count == 0)
+        if (_openObjects.Count == 0)
         {
-            _due = _rules.NextTime(now);
-            _first = record.Origin.Offset;
+            _scheduledRotation = _rules.GetNextScheduledTime(now);
+            _firstOffset = record.Origin.Offset;
             _startedAt = place.Time;
         }
 
-        _open[place.Folder] = open;
+        _openObjects[place.Folder] = open;
         if (record.Value is not null)
         {
             _lastFolder = place.Folder;
         }
 
-        _count++;
+        _recordCount++;
     }
 
-    private async Task CompleteAsync(CancellationToken cancellation)
+    private async Task CompleteOpenObjectsAsync(CancellationToken cancellation)
     {
         _isCompleting = true;
         try
         {
             if (_feed is not null)
             {
-                await _feed.AddColumnsAsync(_open.Values, cancellation);
+                await _feed.AddColumnsAsync(_openObjects.Values, cancellation);
             }
 
-            foreach (var group in _open.Values.Where(openObject => openObject.Bytes <= SmallBytes).Chunk(MaxConcurrency))
+            foreach (var group in _openObjects.Values.Where(openObject => openObject.Bytes <= SmallBytes).Chunk(MaxConcurrency))
             {
                 await Task.WhenAll(group.Select(openObject => StoreAsync(openObject, cancellation)));
             }
 
-            foreach (var openObject in _open.Values.Where(candidate => candidate.Bytes > SmallBytes))
+            foreach (var openObject in _openObjects.Values.Where(candidate => candidate.Bytes > SmallBytes))
             {
                 await StoreAsync(openObject, cancellation);
             }
 
             if (_feed is not null)
             {
-                await _feed.CommitAsync(_open.Values, cancellation);
+                await _feed.CommitAsync(_openObjects.Values, cancellation);
             }
         }
         catch
         {
-            _mayBeLeft = true;
+            _mayHaveOrphanedParts = true;
             throw;
         }
 
         Dispose();
         _isCompleting = false;
-        _mayBeLeft = false;
-        _count = 0;
+        _mayHaveOrphanedParts = false;
+        _recordCount = 0;
         _lastFolder = null;
         _endsAtFork = false;
         sink.Context.RequestCommit();
@@ -249,7 +249,7 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
     {
         if (!_endsAtFork || !await open.ExistsAsync(sink.Store, cancellation))
         {
-            await open.StoreAsync(sink.Store, sink.Tags, _mayBeLeft, cancellation);
+            await open.StoreAsync(sink.Store, sink.Tags, _mayHaveOrphanedParts, cancellation);
         }
     }
 

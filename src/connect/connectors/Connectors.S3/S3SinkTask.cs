@@ -11,13 +11,13 @@ internal sealed class S3SinkTask(TimeProvider time, StoreKind kind) : SinkTask
     private static readonly TimeSpan SlowAfter = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<SinkPartition, PartitionWriter> _writers = [];
-    private SinkDependencies? _parts;
+    private SinkDependencies? _dependencies;
     private ISinkTaskContext _context = null!;
     private bool _isWaiting;
 
     public override Task StartAsync(ISinkTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
-        _parts = new SinkDependencies(context, config, kind);
+        _dependencies = new SinkDependencies(context, config, kind);
         _context = context;
         return Task.CompletedTask;
     }
@@ -26,7 +26,7 @@ internal sealed class S3SinkTask(TimeProvider time, StoreKind kind) : SinkTask
     {
         try
         {
-            await WatchAsync(WriteAsync(records, isRetry: _isWaiting, cancellation));
+            await ReportIfSlowAsync(WriteAsync(records, isRetry: _isWaiting, cancellation));
         }
         catch (StoreException e) when (!cancellation.IsCancellationRequested)
         {
@@ -78,7 +78,7 @@ internal sealed class S3SinkTask(TimeProvider time, StoreKind kind) : SinkTask
     public override async ValueTask DisposeAsync()
     {
         await CloseAsync([.. _writers.Keys], areLost: true, CancellationToken.None);
-        _parts?.Dispose();
+        _dependencies?.Dispose();
         await base.DisposeAsync();
     }
 
@@ -90,7 +90,7 @@ internal sealed class S3SinkTask(TimeProvider time, StoreKind kind) : SinkTask
             var partition = new SinkPartition(record.Origin.Topic, record.Origin.Partition);
             if (!_writers.TryGetValue(partition, out var writer))
             {
-                writer = new PartitionWriter(_parts!);
+                writer = new PartitionWriter(_dependencies!);
                 _writers[partition] = writer;
             }
 
@@ -99,12 +99,12 @@ internal sealed class S3SinkTask(TimeProvider time, StoreKind kind) : SinkTask
 
         foreach (var writer in _writers.Values)
         {
-            await writer.PassTimeAsync(now, cancellation);
+            await writer.RotateIfDueAsync(now, cancellation);
         }
     }
 
     /// <summary>Reports in the status when the store is slow to respond.</summary>
-    private async Task WatchAsync(Task writing)
+    private async Task ReportIfSlowAsync(Task writing)
     {
         if (!writing.IsCompleted)
         {
@@ -113,7 +113,7 @@ internal sealed class S3SinkTask(TimeProvider time, StoreKind kind) : SinkTask
             {
                 _isWaiting = true;
                 _context.ReportFailure(
-                    Subject, $"{_parts!.Store.Where} is slow: objects have been on their way for more than {SlowAfter.TotalSeconds} s.");
+                    Subject, $"{_dependencies!.Store.Where} is slow: objects have been on their way for more than {SlowAfter.TotalSeconds} s.");
             }
 
             await done.CancelAsync();

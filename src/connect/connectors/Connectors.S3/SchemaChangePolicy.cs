@@ -8,7 +8,7 @@ namespace Milena.Connectors.S3;
 internal sealed class SchemaChangePolicy(string compatibility)
 {
     /// <summary>The number types from narrow to wide. Each can be promoted to any later one.</summary>
-    private static readonly SchemaType[] Numbers =
+    private static readonly SchemaType[] NumberTypes =
         [SchemaType.Int8, SchemaType.Int16, SchemaType.Int32, SchemaType.Int64, SchemaType.Float32, SchemaType.Float64];
 
     private readonly string _compatibility = compatibility.ToUpperInvariant();
@@ -16,7 +16,7 @@ internal sealed class SchemaChangePolicy(string compatibility)
     /// <summary>
     /// Whether an object accepts a record's schema. Without versions it is unknown which schema is newer, so every change completes the object.
     /// </summary>
-    public bool Takes(Schema? current, Schema? next)
+    public bool CanAccept(Schema? current, Schema? next)
     {
         if (current is null || next is null)
         {
@@ -34,11 +34,11 @@ internal sealed class SchemaChangePolicy(string compatibility)
         }
 
         var isVersionAllowed = _compatibility == "FORWARD" ? nextVersion >= currentVersion : nextVersion <= currentVersion;
-        return isVersionAllowed && Fits(next, current);
+        return isVersionAllowed && CanProject(next, current);
     }
 
     /// <param name="current">The object's schema, which must accept the record.</param>
-    public static SinkRecord Fit(Schema? current, SinkRecord record)
+    public static SinkRecord ProjectRecord(Schema? current, SinkRecord record)
     {
         if (current is null || current.Equals(record.ValueSchema))
         {
@@ -48,7 +48,7 @@ internal sealed class SchemaChangePolicy(string compatibility)
         return record with { ValueSchema = current, Value = Project(current, record.Value) };
     }
 
-    private static bool Fits(Schema from, Schema to)
+    private static bool CanProject(Schema from, Schema to)
     {
         if (from.Name != to.Name || !CanPromote(from.Type, to.Type) || !HaveSameParameters(from, to))
         {
@@ -63,8 +63,8 @@ internal sealed class SchemaChangePolicy(string compatibility)
         return to.Type switch
         {
             SchemaType.Struct => to.Fields.All(field => CanFillField(from, field)),
-            SchemaType.Array => Fits(from.ValueSchema!, to.ValueSchema!),
-            SchemaType.Map => Fits(from.KeySchema!, to.KeySchema!) && Fits(from.ValueSchema!, to.ValueSchema!),
+            SchemaType.Array => CanProject(from.ValueSchema!, to.ValueSchema!),
+            SchemaType.Map => CanProject(from.KeySchema!, to.KeySchema!) && CanProject(from.ValueSchema!, to.ValueSchema!),
             _ => true,
         };
     }
@@ -76,8 +76,8 @@ internal sealed class SchemaChangePolicy(string compatibility)
             return true;
         }
 
-        var rank = Array.IndexOf(Numbers, from);
-        return rank >= 0 && rank < Array.IndexOf(Numbers, to);
+        var rank = Array.IndexOf(NumberTypes, from);
+        return rank >= 0 && rank < Array.IndexOf(NumberTypes, to);
     }
 
     private static bool HaveSameParameters(Schema from, Schema to)
@@ -101,7 +101,7 @@ internal sealed class SchemaChangePolicy(string compatibility)
     private static bool CanBeAbsent(Schema schema) => schema.IsOptional || schema.Default is not null;
 
     private static bool CanFillField(Schema from, Field target) =>
-        from.FieldOf(target.Name) is { } source ? Fits(source.Schema, target.Schema) : CanBeAbsent(target.Schema);
+        from.FieldOf(target.Name) is { } source ? CanProject(source.Schema, target.Schema) : CanBeAbsent(target.Schema);
 
     private static object? Project(Schema to, object? value)
     {

@@ -47,18 +47,18 @@ internal sealed class SinkDependencies(ISinkTaskContext context, ConfigValues co
     public IcebergTables? Tables => field ??= IcebergTables.From(context, config, Store.Bucket);
 
     /// <summary>The name of an object that starts with this record. An object of a table must never be replaced, so no other gets its name.</summary>
-    public string NameOf(SinkRecord record, string folder)
+    public string GetObjectName(SinkRecord record, string folder)
     {
         if (Tables is null)
         {
-            return Names.NameOf(record, folder, NumberOf(record));
+            return Names.GetObjectName(record, folder, GetOffsetForName(record));
         }
 
-        var name = Names.NameOf(record, ForAddress(folder), record.Origin.Offset);
+        var name = Names.GetObjectName(record, EscapeForAddress(folder), record.Origin.Offset);
         return $"{name}.{Guid.NewGuid():N}";
     }
 
-    public IReadOnlyList<ObjectPart> PartsOf(SinkRecord record)
+    public IReadOnlyList<ObjectPart> GetParts(SinkRecord record)
     {
         if (record.Value is null)
         {
@@ -70,7 +70,7 @@ internal sealed class SinkDependencies(ISinkTaskContext context, ConfigValues co
             return _parts;
         }
 
-        var tableFormat = Tables.FormatOf(record.Topic);
+        var tableFormat = Tables.CreateFormat(record.Topic);
         return [.. _parts.Select(part => part.IsValue ? part with { Format = tableFormat } : part)];
     }
 
@@ -84,7 +84,7 @@ internal sealed class SinkDependencies(ISinkTaskContext context, ConfigValues co
     /// An object that the clock ends may be shorter than the one of its name from before a fork, which may have the only copy of lost records. So
     /// such objects are all numbered as after the last fork.
     /// </summary>
-    private long NumberOf(SinkRecord record)
+    private long GetOffsetForName(SinkRecord record)
     {
         if (!IsRepeatable && record.History.Forks is [.., var lastFork])
         {
@@ -95,6 +95,6 @@ internal sealed class SinkDependencies(ISinkTaskContext context, ConfigValues co
     }
 
     /// <summary>A table lists its objects by addresses. Readers end these at # and ?, and one object that they miss fails every query.</summary>
-    private static string ForAddress(string folder) => folder.Replace("#", "%23", StringComparison.Ordinal)
+    private static string EscapeForAddress(string folder) => folder.Replace("#", "%23", StringComparison.Ordinal)
         .Replace("?", "%3F", StringComparison.Ordinal).Replace("\\", "%5C", StringComparison.Ordinal);
 }

@@ -13,7 +13,7 @@ internal delegate Task<ISession> OpenSession(SqlConnectionStringBuilder connecti
 internal interface ISession : IAsyncDisposable
 {
     /// <param name="parameters">Of type int, string or <see cref="Lsn"/>.</param>
-    /// <returns>Each value as <see cref="Session.TextOf"/> writes it.</returns>
+    /// <returns>Each value as <see cref="Session.FormatValue"/> writes it.</returns>
     IAsyncEnumerable<string?[]> ReadAsync(string statement, IReadOnlyList<(string Name, object Value)> parameters, CancellationToken cancellation);
 }
 
@@ -44,13 +44,13 @@ internal sealed class Session(SqlConnection connection) : ISession
     public static string Quote(string name) => $"[{name.Replace("]", "]]", StringComparison.Ordinal)}]";
 
     /// <summary>Writes a value of the driver without loss. Bytes are hexadecimal, and a time with an offset is in UTC.</summary>
-    public static string? TextOf(object value) => value switch
+    public static string? FormatValue(object value) => value switch
     {
         DBNull => null,
         bool bit => bit ? "1" : "0",
         byte[] bytes => Convert.ToHexString(bytes),
         DateTime time => time.ToString("yyyy-MM-dd HH:mm:ss.FFFFFFF", CultureInfo.InvariantCulture),
-        DateTimeOffset moment => TextOf(moment.UtcDateTime),
+        DateTimeOffset moment => FormatValue(moment.UtcDateTime),
         TimeSpan time => TimeOnly.FromTimeSpan(time).ToString("HH:mm:ss.FFFFFFF", CultureInfo.InvariantCulture),
         Guid id => id.ToString().ToUpperInvariant(),
         _ => Convert.ToString(value, CultureInfo.InvariantCulture),
@@ -74,7 +74,7 @@ internal sealed class Session(SqlConnection connection) : ISession
                 var row = new string?[reader.FieldCount];
                 for (var i = 0; i < row.Length; i++)
                 {
-                    row[i] = TextOf(ReadValue(reader, i));
+                    row[i] = FormatValue(ReadValue(reader, i));
                 }
 
                 yield return row;

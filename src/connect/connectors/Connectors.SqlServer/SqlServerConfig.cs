@@ -32,14 +32,14 @@ internal static class SqlServerConfig
     ];
 
     /// <summary>Debezium's settings that would change the records or the login, and are refused unless they are empty or false.</summary>
-    private static readonly string[] Missing =
+    private static readonly string[] UnsupportedKeys =
     [
         "database.dbname", "internal.capture.instance.include.list", "internal.capture.instance.exclude.list",
         .. DriverPrefixes.SelectMany(prefix => new[] { $"{prefix}trustStore", $"{prefix}integratedSecurity", $"{prefix}authentication" }),
     ];
 
     /// <summary>Debezium's settings that are ignored and reported in the status.</summary>
-    private static readonly string[] Ignored =
+    private static readonly string[] IgnoredKeys =
     [
         "include.schema.changes", "schema.history.internal.kafka.topic", "signal.data.collection", "signal.enabled.channels",
         "notification.enabled.channels", "column.propagate.source.type", "datatype.propagate.source.type", "skip.messages.without.change",
@@ -48,7 +48,7 @@ internal static class SqlServerConfig
 
     private static readonly string[] SnapshotModes = ["initial", "initial_only", "always", "no_data", "schema_only", "when_needed"];
 
-    public static IEnumerable<string> OtherKeys => [.. ChangeConfig.OtherKeys, .. Missing, .. Ignored];
+    public static IEnumerable<string> OtherKeys => [.. ChangeConfig.OtherKeys, .. UnsupportedKeys, .. IgnoredKeys];
 
     public static ConfigDefinition Definition() =>
     [
@@ -85,13 +85,13 @@ internal static class SqlServerConfig
 
     public static IEnumerable<string> FindIgnored(ConfigValues config) =>
     [
-        .. ChangeConfig.FindSet(config, Ignored),
+        .. ChangeConfig.FindSet(config, IgnoredKeys),
         .. config.Settings.Keys.Where(IsUnknownDriverKey),
     ];
 
     public static IEnumerable<ConfigProblem> FindProblems(ConfigValues config)
     {
-        var problems = ChangeConfig.FindProblems(config, SchemaInclude, SchemaExclude).Concat(ChangeConfig.Reject(config, Missing));
+        var problems = ChangeConfig.FindProblems(config, SchemaInclude, SchemaExclude).Concat(ChangeConfig.Reject(config, UnsupportedKeys));
         var databases = config.GetList(Databases);
         var hasDuplicates = databases.Distinct(StringComparer.OrdinalIgnoreCase).Count() != databases.Count;
         if (databases.Count == 0 || databases.Contains("") || hasDuplicates)

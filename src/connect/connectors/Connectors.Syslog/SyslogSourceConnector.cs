@@ -22,7 +22,7 @@ public sealed class SyslogSourceConnector : SourceConnector
     private const string Key = "syslog.ssl.key.path";
     private const string KeySecret = "syslog.ssl.key.password";
     private const string OldTopic = "topic.prefix";
-    private const string Names = "syslog.reverse.dns.remote.ip";
+    private const string ReverseDns = "syslog.reverse.dns.remote.ip";
 
     private IReadOnlyDictionary<string, string?> _settings = new Dictionary<string, string?>();
 
@@ -61,20 +61,20 @@ public sealed class SyslogSourceConnector : SourceConnector
         },
         new(Key, ConfigType.String, "For TCPSSL: a PEM file with the private key.") { IsPath = true, Group = "TLS" },
         new(KeySecret, ConfigType.Password, "The password of the private key.") { Group = "TLS" },
-        new(Names, ConfigType.Boolean, "Not supported: remoteAddress has the address of the sender.")
+        new(ReverseDns, ConfigType.Boolean, "Not supported: remoteAddress has the address of the sender.")
         {
             Default = "false", Importance = ConfigImportance.Low, Group = "Listener"
         },
     ];
 
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) =>
-        new(ConfigChecks.ProblemsOf(Chain, () => TlsOf(config)));
+        new(ConfigChecks.ProblemsOf(Chain, () => ReadTlsOptions(config)));
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
         _settings = config.Settings;
-        const string Warning = $"{Names} is not supported: remoteAddress has the address of the sender.";
-        context.ReportStatus("names", config.GetBoolean(Names) ? Warning : null);
+        const string Warning = $"{ReverseDns} is not supported: remoteAddress has the address of the sender.";
+        context.ReportStatus("names", config.GetBoolean(ReverseDns) ? Warning : null);
         return Task.CompletedTask;
     }
 
@@ -96,7 +96,7 @@ public sealed class SyslogSourceConnector : SourceConnector
         }
     }
 
-    internal static string TopicOf(ConfigValues config)
+    internal static string GetTopic(ConfigValues config)
     {
         if (config.Settings.GetValueOrDefault(Topic) is null && config.Find(OldTopic) is { } oldTopic)
         {
@@ -108,7 +108,7 @@ public sealed class SyslogSourceConnector : SourceConnector
 
     /// <returns>Null for plain text.</returns>
     /// <exception cref="ConfigException">A file cannot be read.</exception>
-    internal static SslServerAuthenticationOptions? TlsOf(ConfigValues config)
+    internal static SslServerAuthenticationOptions? ReadTlsOptions(ConfigValues config)
     {
         if (!config.GetString(Protocol).Equals("TCPSSL", StringComparison.OrdinalIgnoreCase))
         {

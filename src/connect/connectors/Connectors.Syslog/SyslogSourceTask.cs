@@ -23,12 +23,12 @@ internal sealed class SyslogSourceTask : SourceTask
         var protocol = config.GetString(SyslogSourceConnector.Protocol).ToUpperInvariant();
         var port = config.GetInt(SyslogSourceConnector.Port);
         _partition = new Dictionary<string, object?> { ["listener"] = $"{protocol}:{port}" };
-        _topic = SyslogSourceConnector.TopicOf(config);
+        _topic = SyslogSourceConnector.GetTopic(config);
         var zoneId = config.Find(SyslogSourceConnector.Zone);
         var zone = zoneId is null ? TimeZoneInfo.Local : TimeZoneInfo.FindSystemTimeZoneById(ZoneIds.ToSystemId(zoneId));
         _parser = new SyslogParser(zone);
         var address = new IPEndPoint(IPAddress.Parse(config.GetString(SyslogSourceConnector.Address)), port);
-        var tls = SyslogSourceConnector.TlsOf(config);
+        var tls = SyslogSourceConnector.ReadTlsOptions(config);
         _listener = new SyslogListener(address, isStream: protocol != "UDP", tls, _messages, context);
         return Task.CompletedTask;
     }
@@ -42,7 +42,7 @@ internal sealed class SyslogSourceTask : SourceTask
             await _listener.CheckAsync();
         }
 
-        return [.. messages.Select(RecordOf)];
+        return [.. messages.Select(CreateRecord)];
     }
 
     public override async ValueTask DisposeAsync()
@@ -55,7 +55,7 @@ internal sealed class SyslogSourceTask : SourceTask
         await base.DisposeAsync();
     }
 
-    private SourceRecord RecordOf(Received received)
+    private SourceRecord CreateRecord(Received received)
     {
         var message = _parser.Parse(received.Bytes, received.Time);
         return new SourceRecord(

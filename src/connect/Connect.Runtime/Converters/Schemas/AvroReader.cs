@@ -7,7 +7,7 @@ namespace Milena.Connect.Runtime;
 public sealed class AvroReader : IAvroReader
 {
     private readonly ConnectForm _form = new(ConnectForm.Connect);
-    private readonly AvroType _writer;
+    private readonly AvroType _writerType;
     private readonly DataType _type;
 
     /// <inheritdoc cref="ISourceTaskContext.CreateAvroReader"/>
@@ -15,8 +15,8 @@ public sealed class AvroReader : IAvroReader
     {
         try
         {
-            _writer = ((AvroSchema)ParsedSchema.Parse(SchemaFormat.Avro, schema)).Type;
-            _type = new AvroTypes(_form).Of(_writer);
+            _writerType = ((AvroSchema)ParsedSchema.Parse(SchemaFormat.Avro, schema)).Type;
+            _type = new AvroTypes(_form).MapType(_writerType);
             Schema = _form.SchemaOf(_type);
         }
         catch (Exception e) when (e is InvalidSchemaException or FormatException or OverflowException)
@@ -31,7 +31,7 @@ public sealed class AvroReader : IAvroReader
     {
         try
         {
-            return AvroValueReader.ReadFirst(data, _writer, _type, _form, out length);
+            return AvroValueReader.ReadFirst(data, _writerType, _type, _form, out length);
         }
         catch (Exception e) when (e is FormatException or OverflowException)
         {

@@ -19,14 +19,14 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
     {
         var text = schema.Parameters.GetValueOrDefault(ConnectNames.Precision);
         int? declaredPrecision = int.TryParse(text, CultureInfo.InvariantCulture, out var digits) ? digits : null;
-        return DataType.PrecisionOf(declaredPrecision);
+        return DataType.GetPrecisionOrDefault(declaredPrecision);
     }
 
     /// <summary>
     /// Wraps each date or time that is held as a number in a <see cref="FarTime"/>. Those within structs are wrapped
     /// later, by <see cref="TryGetField"/>.
     /// </summary>
-    public static object? Marked(Schema schema, object? value)
+    public static object? WrapFarTimes(Schema schema, object? value)
     {
         if (value is null or string || !HasTimes(schema))
         {
@@ -38,9 +38,9 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
             int number when LogicalTypes.IsWide(schema, value) => new FarTime(GetTimeKind(schema), number),
             long number when LogicalTypes.IsWide(schema, value) => new FarTime(GetTimeKind(schema), number),
             IReadOnlyDictionary<object, object?> map => map.ToDictionary(
-                entry => Marked(schema.KeySchema!, entry.Key)!,
-                entry => Marked(schema.ValueSchema!, entry.Value)),
-            IReadOnlyList<object?> list => list.Select(item => Marked(schema.ValueSchema!, item)).ToList(),
+                entry => WrapFarTimes(schema.KeySchema!, entry.Key)!,
+                entry => WrapFarTimes(schema.ValueSchema!, entry.Value)),
+            IReadOnlyList<object?> list => list.Select(item => WrapFarTimes(schema.ValueSchema!, item)).ToList(),
             _ => value,
         };
     }
@@ -52,7 +52,7 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
             return schema;
         }
 
-        schema = BareSchemaOf(type);
+        schema = CreateBaseSchema(type);
         var parameters = type.Parameters;
         if (schema.Parameters.Count > 0)
         {
@@ -130,7 +130,7 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
 
         var keepsNull = Rules.KeepsNulls && targetField.Type.IsOptional;
         var fieldValue = keepsNull ? row.WithoutDefault(targetField.Name) : row[index];
-        field = Marked(fields[index].Schema, fieldValue);
+        field = WrapFarTimes(fields[index].Schema, fieldValue);
         return true;
     }
 
@@ -146,7 +146,7 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
         for (var i = 0; i < choice.Schema.Fields.Count && chosen is null; i++)
         {
             var branch = choice.Schema.Fields[i];
-            chosen = Marked(branch.Schema, choice[i]);
+            chosen = WrapFarTimes(branch.Schema, choice[i]);
             name = branch.Name;
         }
 
@@ -212,7 +212,7 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
         _ => HasTimes(schema.ValueSchema) || HasTimes(schema.KeySchema),
     };
 
-    private Schema BareSchemaOf(DataType type) => type.Kind switch
+    private Schema CreateBaseSchema(DataType type) => type.Kind switch
     {
         DataKind.Boolean => Schema.Boolean,
         DataKind.Int8 => Schema.Int8,

@@ -96,7 +96,7 @@ internal sealed class ConverterAvroSchemaWriter(bool isEnhanced, bool hasMetaDat
     /// <summary>Keeps Confluent's order of properties: registries treat a schema with another order as a different schema.</summary>
     protected override void WriteProperties(Utf8JsonWriter json, Schema schema)
     {
-        var isDecimal = schema.Name == LogicalTypes.Decimal && WriteDigits(json, schema);
+        var isDecimal = schema.Name == LogicalTypes.Decimal && TryWriteScaleAndPrecision(json, schema);
         if (hasMetaData)
         {
             WriteMetaData(json, schema);
@@ -113,7 +113,7 @@ internal sealed class ConverterAvroSchemaWriter(bool isEnhanced, bool hasMetaDat
     private bool IsEnum(Schema schema) => isEnhanced && schema.Parameters.ContainsKey(AvroNames.Enum);
 
     /// <returns>False if Avro cannot represent the decimal: its scale is negative or exceeds its precision.</returns>
-    private static bool WriteDigits(Utf8JsonWriter json, Schema schema)
+    private static bool TryWriteScaleAndPrecision(Utf8JsonWriter json, Schema schema)
     {
         var scale = LogicalTypes.ScaleOf(schema);
         var precision = ConnectForm.PrecisionOf(schema);

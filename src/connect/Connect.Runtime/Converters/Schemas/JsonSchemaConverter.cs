@@ -25,13 +25,13 @@ public sealed class JsonSchemaConverter() : SchemaConverter(
     private const string FailInvalid = "json.fail.invalid.schema";
     private const int MaxDepth = 500;
 
-    private static readonly JsonWriterOptions Writing =
+    private static readonly JsonWriterOptions WriterOptions =
         new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = MaxDepth, SkipValidation = true };
-    private static readonly JsonReaderOptions Reading = new() { MaxDepth = MaxDepth };
+    private static readonly JsonReaderOptions ReaderOptions = new() { MaxDepth = MaxDepth };
 
-    private ConnectJsonCodec _values = new(isDecimalNumber: false, replaceNull: true, isConfluent: true);
+    private ConnectJsonCodec _codec = new(isDecimalNumber: false, replaceNull: true, isConfluent: true);
     private bool _isOptionalUnlessRequired;
-    private bool _checks;
+    private bool _validatesWrites;
 
     private protected override SchemaFormat Format => SchemaFormat.Json;
 
@@ -39,21 +39,21 @@ public sealed class JsonSchemaConverter() : SchemaConverter(
     {
         base.Start(config, isKey);
         var isDecimalNumber = config.GetString(DecimalFormat).Equals("NUMERIC", StringComparison.OrdinalIgnoreCase);
-        _values = new ConnectJsonCodec(isDecimalNumber, replaceNull: true, isConfluent: true);
+        _codec = new ConnectJsonCodec(isDecimalNumber, replaceNull: true, isConfluent: true);
         _isOptionalUnlessRequired = config.GetBoolean(OptionalUnlessRequired);
-        _checks = config.GetBoolean(FailInvalid);
+        _validatesWrites = config.GetBoolean(FailInvalid);
     }
 
-    private protected override string Define(Schema schema) => new ConverterJsonSchemaWriter(_values).Write(schema);
+    private protected override string Define(Schema schema) => new ConverterJsonSchemaWriter(_codec).Write(schema);
 
     private protected override WriteData CreateWriter(Schema schema, ParsedSchema target) => (value, destination) =>
     {
-        using var json = new Utf8JsonWriter(destination, Writing);
-        _values.Write(json, schema, value);
+        using var json = new Utf8JsonWriter(destination, WriterOptions);
+        _codec.Write(json, schema, value);
         json.Flush();
-        if (_checks)
+        if (_validatesWrites)
         {
-            Check(target, schema, value);
+            ValidateAgainstTarget(target, schema, value);
         }
     };
 
@@ -65,14 +65,14 @@ public sealed class JsonSchemaConverter() : SchemaConverter(
             IsOptionalUnlessRequired = _isOptionalUnlessRequired,
             ReadDefault = (type, json) => ReadDefault(form.SchemaOf(type), json),
         };
-        var schema = form.SchemaOf(types.Of(((JsonSchema)writer).Root));
+        var schema = form.SchemaOf(types.MapType(((JsonSchema)writer).Root));
         return new DataReader(schema, data =>
         {
             try
             {
-                var reader = new Utf8JsonReader(RecordJson.Repair(data), Reading);
+                var reader = new Utf8JsonReader(RecordJson.Repair(data), ReaderOptions);
                 using var document = JsonDocument.ParseValue(ref reader);
-                return _values.Read(schema, document.RootElement);
+                return _codec.Read(schema, document.RootElement);
             }
             catch (Exception e) when (e is JsonException or InvalidOperationException)
             {
@@ -86,7 +86,7 @@ public sealed class JsonSchemaConverter() : SchemaConverter(
     {
         try
         {
-            return _values.Read(schema, json);
+            return _codec.Read(schema, json);
         }
         catch (DataException) when (schema.Name == JsonSchemaNames.OneOf)
         {
@@ -94,11 +94,11 @@ public sealed class JsonSchemaConverter() : SchemaConverter(
         }
     }
 
-    private void Check(ParsedSchema target, Schema schema, object value)
+    private void ValidateAgainstTarget(ParsedSchema target, Schema schema, object value)
     {
         var text = new System.Buffers.ArrayBufferWriter<byte>();
-        using var json = new Utf8JsonWriter(text, Writing);
-        _values.Write(json, schema, value);
+        using var json = new Utf8JsonWriter(text, WriterOptions);
+        _codec.Write(json, schema, value);
         json.Flush();
 
         // The target's codec validates while it reads; its output is not needed.

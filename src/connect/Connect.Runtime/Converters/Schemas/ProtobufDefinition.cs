@@ -10,9 +10,9 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
 {
     private readonly SortedSet<string> _imports = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Schema> _types = [];
-    private readonly HashSet<string> _taken = [];
-    private readonly StringBuilder _inner = new();
-    private int _unnamed;
+    private readonly HashSet<string> _reservedNames = [];
+    private readonly StringBuilder _nestedTypes = new();
+    private int _unnamedCount;
 
     /// <exception cref="DataException">Protobuf cannot hold it.</exception>
     public string Write(Schema schema)
@@ -29,20 +29,20 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
         var messageName = name[(dot + 1)..];
 
         // The messages of other structs are nested in the first one, so their names must not collide with its fields.
-        _taken.UnionWith(schema.Fields.Select(field => field.Name));
-        _taken.Add(messageName);
-        var fields = FieldsOf(schema);
+        _reservedNames.UnionWith(schema.Fields.Select(field => field.Name));
+        _reservedNames.Add(messageName);
+        var fields = FormatFields(schema);
         var imports = string.Concat(_imports.Select(import => $"import \"{import}\";\n"));
-        return $"syntax = \"proto3\";\n{package}{imports}message {messageName} {{\n{fields}{_inner}}}\n";
+        return $"syntax = \"proto3\";\n{package}{imports}message {messageName} {{\n{fields}{_nestedTypes}}}\n";
     }
 
-    private string NextDefaultName() => ProtoNames.Default + (++_unnamed).ToString(CultureInfo.InvariantCulture);
+    private string NextDefaultName() => ProtoNames.Default + (++_unnamedCount).ToString(CultureInfo.InvariantCulture);
 
-    private string FieldsOf(Schema message)
+    private string FormatFields(Schema message)
     {
         var text = new StringBuilder();
         var allFields = message.Fields.SelectMany(field => IsUnion(field.Schema) ? field.Schema.Fields : [field]);
-        var usedNumbers = allFields.Select(field => NumberOf(field.Schema)).OfType<int>().ToHashSet();
+        var usedNumbers = allFields.Select(field => FindFieldNumber(field.Schema)).OfType<int>().ToHashSet();
         var nextNumber = 1;
         foreach (var field in message.Fields)
         {
@@ -65,7 +65,7 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
 
         void WriteField(Field field, bool isInOneof)
         {
-            var number = NumberOf(field.Schema) ?? AllocateNumber();
+            var number = FindFieldNumber(field.Schema) ?? AllocateNumber();
             text.Append(FormatDeclaration(field, isInOneof, number));
         }
 
@@ -84,7 +84,7 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
     private static bool IsUnion(Schema schema) => schema.Name?.StartsWith(ProtoNames.Union, StringComparison.Ordinal) == true;
 
     /// <summary>Schemas that come from Protobuf know the numbers of their fields.</summary>
-    private static int? NumberOf(Schema schema)
+    private static int? FindFieldNumber(Schema schema)
     {
         var tag = schema.Parameters.GetValueOrDefault(ProtoNames.Tag);
         return int.TryParse(tag, CultureInfo.InvariantCulture, out var number) ? number : null;
@@ -101,17 +101,17 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
         }
         else if (schema.Type == SchemaType.Array)
         {
-            var elementSchema = Single(field.Name, schema.ValueSchema!);
-            type = $"repeated {TypeOf(field.Name, elementSchema, parameters)}";
+            var elementSchema = ToElementSchema(field.Name, schema.ValueSchema!);
+            type = $"repeated {ResolveTypeName(field.Name, elementSchema, parameters)}";
         }
         else if (isInOneof)
         {
-            type = TypeOf(field.Name, schema with { IsOptional = false }, parameters);
+            type = ResolveTypeName(field.Name, schema with { IsOptional = false }, parameters);
         }
         else
         {
             var label = optionals == ProtoOptionals.Labelled && schema.IsOptional ? "optional " : "";
-            type = label + TypeOf(field.Name, schema, parameters);
+            type = label + ResolveTypeName(field.Name, schema, parameters);
         }
 
         if (parameters.Count > 0)
@@ -119,7 +119,7 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
             _imports.Add("confluent/meta.proto");
         }
 
-        return string.Create(CultureInfo.InvariantCulture, $"{type} {field.Name} = {number}{ProtoNames.Write(parameters)};\n");
+        return string.Create(CultureInfo.InvariantCulture, $"{type} {field.Name} = {number}{ProtoNames.FormatParameters(parameters)};\n");
     }
 
     private string FormatMapType(Field field, List<(string, string)> parameters)
@@ -130,8 +130,8 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
             throw new DataException($"The map '{field.Name}' has keys that Protobuf cannot have: {key}.");
         }
 
-        var keyType = TypeOf(field.Name, key with { IsOptional = false }, []);
-        var valueType = TypeOf(field.Name, Single(field.Name, field.Schema.ValueSchema!), parameters);
+        var keyType = ResolveTypeName(field.Name, key with { IsOptional = false }, []);
+        var valueType = ResolveTypeName(field.Name, ToElementSchema(field.Name, field.Schema.ValueSchema!), parameters);
 
         // Only the digits of decimals are needed for the values. Other parameters would change the schemas that topics have.
         parameters.RemoveAll(parameter => parameter is not ((ProtoNames.Scale, not "0") or (ProtoNames.Precision, _)));
@@ -142,7 +142,7 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
         type is SchemaType.String or SchemaType.Boolean
             or SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32 or SchemaType.Int64;
 
-    private static Schema Single(string field, Schema schema)
+    private static Schema ToElementSchema(string field, Schema schema)
     {
         if (schema.Type is SchemaType.Array or SchemaType.Map)
         {
@@ -152,7 +152,7 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
         return schema with { IsOptional = false };
     }
 
-    private string TypeOf(string field, Schema schema, List<(string, string)> parameters)
+    private string ResolveTypeName(string field, Schema schema, List<(string, string)> parameters)
     {
         switch (schema.Name)
         {
@@ -182,8 +182,8 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
         var isWrapped = optionals == ProtoOptionals.Wrapped && schema.IsOptional;
         return schema.Type switch
         {
-            SchemaType.Struct => MessageOf(field, schema),
-            SchemaType.String when schema.Parameters.TryGetValue(ProtoNames.Enum, out var name) => EnumOf(name, schema),
+            SchemaType.Struct => DefineMessage(field, schema),
+            SchemaType.String when schema.Parameters.TryGetValue(ProtoNames.Enum, out var name) => DefineEnum(name, schema),
             SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32 => ResolveScalar("int32", "Int32Value"),
             SchemaType.Int64 => ResolveScalar("int64", "Int64Value"),
             SchemaType.Float32 => ResolveScalar("float", "FloatValue"),
@@ -202,46 +202,46 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
         }
     }
 
-    private string MessageOf(string field, Schema schema)
+    private string DefineMessage(string field, Schema schema)
     {
         var name = schema.Name?.Split('.')[^1] ?? NextDefaultName();
-        var isReserved = _taken.Contains(name) && !_types.ContainsKey(name);
+        var isReserved = _reservedNames.Contains(name) && !_types.ContainsKey(name);
         if (name == field || isReserved)
         {
             name += "Message";
         }
 
-        if (IsNew(name, schema))
+        if (TryRegisterType(name, schema))
         {
-            var fields = FieldsOf(schema);
-            _inner.Append("message ").Append(name).Append(" {\n").Append(fields).Append("}\n");
+            var fields = FormatFields(schema);
+            _nestedTypes.Append("message ").Append(name).Append(" {\n").Append(fields).Append("}\n");
         }
 
         return name;
     }
 
-    private string EnumOf(string name, Schema schema)
+    private string DefineEnum(string name, Schema schema)
     {
-        if (IsNew(name, schema))
+        if (TryRegisterType(name, schema))
         {
-            _inner.Append("enum ").Append(name).Append(" {\n");
+            _nestedTypes.Append("enum ").Append(name).Append(" {\n");
             foreach (var (parameter, number) in schema.Parameters)
             {
                 if (parameter.StartsWith($"{ProtoNames.Enum}.", StringComparison.Ordinal))
                 {
                     var symbol = parameter.AsSpan(ProtoNames.Enum.Length + 1);
-                    _inner.Append(symbol).Append(" = ").Append(number).Append(";\n");
+                    _nestedTypes.Append(symbol).Append(" = ").Append(number).Append(";\n");
                 }
             }
 
-            _inner.Append("}\n");
+            _nestedTypes.Append("}\n");
         }
 
         return name;
     }
 
     /// <returns>False if the type is already registered: one that several fields share is defined only once.</returns>
-    private bool IsNew(string name, Schema schema)
+    private bool TryRegisterType(string name, Schema schema)
     {
         var typeSchema = schema with
         {

@@ -17,9 +17,9 @@ internal sealed class RegistrySettings
     private const string Token = "bearer.auth.token";
     private const string CacheName = "schemas.cache.config";
 
-    private const string ByTopic = "TopicNameStrategy";
-    private const string ByRecord = "RecordNameStrategy";
-    private const string ByBoth = "TopicRecordNameStrategy";
+    private const string TopicNameStrategy = "TopicNameStrategy";
+    private const string RecordNameStrategy = "RecordNameStrategy";
+    private const string TopicRecordNameStrategy = "TopicRecordNameStrategy";
 
     private readonly string _strategy;
     private readonly bool _isKey;
@@ -39,8 +39,8 @@ internal sealed class RegistrySettings
             {
                 var options = new SchemaRegistryOptions
                 {
-                    BasicAuth = NotEmpty(config.Find(User)),
-                    BearerToken = NotEmpty(config.Find(Token)),
+                    BasicAuth = NullIfEmpty(config.Find(User)),
+                    BearerToken = NullIfEmpty(config.Find(Token)),
                 };
                 OwnClient = new SchemaRegistryClient(urls, options);
             }
@@ -74,8 +74,8 @@ internal sealed class RegistrySettings
             Default = "false", Importance = ConfigImportance.Low
         },
         new(NormalizeName, ConfigType.Boolean, "Whether the registry ignores differences in the order of what has none.") { Default = "false" },
-        StrategyKey(KeyStrategy, "keys"),
-        StrategyKey(ValueStrategy, "values"),
+        DefineStrategySetting(KeyStrategy, "keys"),
+        DefineStrategySetting(ValueStrategy, "values"),
         new(Credentials, ConfigType.String, "Where the user and the password for the registry stand: URL, or USER_INFO for the next setting.")
         {
             Default = "URL", AllowedValues = ["URL", "USER_INFO"]
@@ -92,30 +92,30 @@ internal sealed class RegistrySettings
     /// <exception cref="DataException">The strategy needs a name.</exception>
     public string SubjectOf(string topic, string? name) => _strategy switch
     {
-        ByTopic when _isKey => $"{topic}-key",
-        ByTopic => $"{topic}-value",
+        TopicNameStrategy when _isKey => $"{topic}-key",
+        TopicNameStrategy => $"{topic}-value",
         _ when name is null => throw new DataException($"The subject of a schema without a name cannot be found by {_strategy}."),
-        ByRecord => name,
+        RecordNameStrategy => name,
         _ => $"{topic}-{name}",
     };
 
-    private static string? NotEmpty(string? text) => string.IsNullOrEmpty(text) ? null : text;
+    private static string? NullIfEmpty(string? text) => string.IsNullOrEmpty(text) ? null : text;
 
-    private static ConfigKey StrategyKey(string name, string recordPart) =>
+    private static ConfigKey DefineStrategySetting(string name, string recordPart) =>
         new(name, ConfigType.Class, $"How the subject of {recordPart} is called: after the topic, the record, or both.")
         {
-            Default = $"io.confluent.kafka.serializers.subject.{ByTopic}",
+            Default = $"io.confluent.kafka.serializers.subject.{TopicNameStrategy}",
             FindProblem = FindStrategyProblem,
         };
 
     private static string? FindStrategyProblem(object className)
     {
         var simpleName = ((string)className).Split('.')[^1];
-        if (simpleName is ByTopic or ByRecord or ByBoth)
+        if (simpleName is TopicNameStrategy or RecordNameStrategy or TopicRecordNameStrategy)
         {
             return null;
         }
 
-        return $"It must be one of: {ByTopic}, {ByRecord}, {ByBoth}";
+        return $"It must be one of: {TopicNameStrategy}, {RecordNameStrategy}, {TopicRecordNameStrategy}";
     }
 }

@@ -14,7 +14,7 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     private ISchemaRegistry? _workersRegistry;
     private BoundedCache<(string Topic, Schema Schema), Slot<Target>> _targets = null!;
     private BoundedCache<(int? Id, Guid? Guid, string Message), Slot<DataReader>> _readers = null!;
-    private string _header = "";
+    private string _schemaIdHeader = "";
     private string _recordPart = "";
 
     private protected SchemaConverter(params IReadOnlyList<ConfigKey> keys) => Config = [.. RegistrySettings.Keys, .. keys];
@@ -38,7 +38,7 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
         _targets = new(_settings.CacheSize);
         _readers = new(_settings.CacheSize);
         _recordPart = isKey ? "key" : "value";
-        _header = isKey ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader;
+        _schemaIdHeader = isKey ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader;
     }
 
     public sealed override async ValueTask<byte[]?> WriteAsync(
@@ -69,7 +69,7 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
 
             return bytes.WrittenSpan.ToArray();
         }
-        catch (Exception e) when (Explain(e, $"The {_recordPart} for the topic {topic}") is { } connectError)
+        catch (Exception e) when (ClassifyError(e, $"The {_recordPart} for the topic {topic}") is { } connectError)
         {
             throw connectError;
         }
@@ -90,7 +90,7 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
             var slot = _readers.GetOrAdd(readerKey, _ => new Slot<DataReader>());
             if (slot.Value is not { } reader)
             {
-                var registered = Checked(await GetWriterSchemaAsync(frame, cancellation));
+                var registered = EnsureFormat(await GetWriterSchemaAsync(frame, cancellation));
                 reader = CreateReader(registered.Schema, frame.MessageIndexes) with { Rules = DataRules.Of(registered, RuleMode.Read) };
                 slot.Value = reader;
             }
@@ -103,7 +103,7 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
 
             return new SchemaAndValue(reader.Schema, reader.Read(payload.Span));
         }
-        catch (Exception e) when (Explain(e, $"A record of the topic {topic}") is { } connectError)
+        catch (Exception e) when (ClassifyError(e, $"A record of the topic {topic}") is { } connectError)
         {
             throw connectError;
         }
@@ -128,7 +128,7 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     private protected static WriteData CreateWriter(Schema schema, ParsedSchema target, TypeRules rules)
     {
         var codec = ValueCodec.Create(target, [], new ConnectForm(rules));
-        return (value, destination) => codec.Write(ConnectForm.Marked(schema, value), destination);
+        return (value, destination) => codec.Write(ConnectForm.WrapFarTimes(schema, value), destination);
     }
 
     private protected static DataReader CreateReader(ParsedSchema writer, IReadOnlyList<int> messageIndexes, TypeRules rules)
@@ -139,7 +139,7 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     }
 
     /// <summary>Maps an error to one that the worker can handle, such as a data error or a retriable error.</summary>
-    private static ConnectException? Explain(Exception e, string subject) => e switch
+    private static ConnectException? ClassifyError(Exception e, string subject) => e switch
     {
         RegistryException registryError when IsTemporary(registryError.ErrorCode) =>
             new RetriableException($"{subject} has to wait for the schema registry: {e.Message}", e),
@@ -167,7 +167,7 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     private SchemaFrame ReadFrame(
         string topic, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, byte[] bytes, out int payloadStart)
     {
-        var headerValue = headers.LastOrDefault(header => header.Key == _header).Value;
+        var headerValue = headers.LastOrDefault(header => header.Key == _schemaIdHeader).Value;
         if (headerValue is not null && SchemaFrame.TryRead(headerValue, Format, out var headerFrame, out _))
         {
             payloadStart = 0;
@@ -205,10 +205,10 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
         if (subject is null)
         {
             definition = new SchemaDefinition(Format, Define(schema));
-            subject = _settings.SubjectOf(topic, Parse(definition, schema).Name);
+            subject = _settings.SubjectOf(topic, ParseDefinition(definition, schema).Name);
         }
 
-        var registered = Checked(await ResolveTargetSchemaAsync(subject, definition, cancellation));
+        var registered = EnsureFormat(await ResolveTargetSchemaAsync(subject, definition, cancellation));
         if (slot.Value is { } previousTarget && previousTarget.Id == registered.Id)
         {
             return previousTarget;
@@ -247,7 +247,7 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     }
 
     /// <summary>Users never see the derived text, so an error about a field's name is given in the terms of their schema.</summary>
-    private ParsedSchema Parse(SchemaDefinition definition, Schema schema)
+    private ParsedSchema ParseDefinition(SchemaDefinition definition, Schema schema)
     {
         try
         {
@@ -298,7 +298,7 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
         && !char.IsAsciiDigit(name[0])
         && name.All(character => char.IsAsciiLetterOrDigit(character) || character == '_');
 
-    private RegisteredSchema Checked(RegisteredSchema registered)
+    private RegisteredSchema EnsureFormat(RegisteredSchema registered)
     {
         if (registered.Schema.Format != Format)
         {

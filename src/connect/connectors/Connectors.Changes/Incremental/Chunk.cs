@@ -8,19 +8,19 @@ internal sealed class Chunk
 {
     private readonly CapturedTable _table;
     private readonly string?[]?[] _rows;
-    private readonly Dictionary<string, int> _indexes = [];
-    private CapturedTable _compared;
+    private readonly Dictionary<string, int> _indexesByKey = [];
+    private CapturedTable _lastCheckedTable;
 
     /// <param name="rows">At least one, in the order of their keys.</param>
     public Chunk(IReadOnlyList<SnapshotRow> rows)
     {
         _table = rows[0].Table;
-        _compared = _table;
+        _lastCheckedTable = _table;
         var distinctRows = new List<string?[]>(rows.Count);
         foreach (var row in rows)
         {
             // A query without snapshot isolation may return a row twice if the row moves meanwhile.
-            if (_indexes.TryAdd(IdentityOf(_table, row.Values), distinctRows.Count))
+            if (_indexesByKey.TryAdd(FormatRowKey(_table, row.Values), distinctRows.Count))
             {
                 distinctRows.Add(row.Values);
             }
@@ -45,13 +45,13 @@ internal sealed class Chunk
             return;
         }
 
-        if (table != _compared && !Equals(table.KeySchema, _table.KeySchema))
+        if (table != _lastCheckedTable && !Equals(table.KeySchema, _table.KeySchema))
         {
             IsStale = true;
             return;
         }
 
-        _compared = table;
+        _lastCheckedTable = table;
         var isTruncate = before is null && after is null;
         if (isTruncate)
         {
@@ -59,8 +59,8 @@ internal sealed class Chunk
             return;
         }
 
-        var beforeIndex = IndexOf(table, before);
-        var afterIndex = IndexOf(table, after);
+        var beforeIndex = FindRowIndex(table, before);
+        var afterIndex = FindRowIndex(table, after);
         if (beforeIndex >= 0 && beforeIndex != afterIndex)
         {
             _rows[beforeIndex] = null;
@@ -68,13 +68,13 @@ internal sealed class Chunk
 
         if (afterIndex >= 0 && _rows[afterIndex] is { } row)
         {
-            _rows[afterIndex] = Complete(table, after!, row);
+            _rows[afterIndex] = MergeIncompleteChange(table, after!, row);
         }
     }
 
     /// <summary>A change that lacks large values does not replace the row: only the row can bring them into the topic.</summary>
     /// <returns>Null if the change has all values.</returns>
-    private string?[]? Complete(CapturedTable table, string?[] change, string?[] row)
+    private string?[]? MergeIncompleteChange(CapturedTable table, string?[] change, string?[] row)
     {
         if (!change.Any(CapturedTable.IsUnavailable))
         {
@@ -90,8 +90,8 @@ internal sealed class Chunk
         return [.. change.Zip(row, (newValue, oldValue) => CapturedTable.IsUnavailable(newValue) ? oldValue : newValue)];
     }
 
-    private int IndexOf(CapturedTable table, string?[]? values) => values is null ? -1 : _indexes.GetValueOrDefault(IdentityOf(table, values), -1);
+    private int FindRowIndex(CapturedTable table, string?[]? values) => values is null ? -1 : _indexesByKey.GetValueOrDefault(FormatRowKey(table, values), -1);
 
-    private static string IdentityOf(CapturedTable table, string?[] values) =>
+    private static string FormatRowKey(CapturedTable table, string?[] values) =>
         string.Concat(table.KeyValuesOf(values).Select(value => $"{value?.Length}:{value}"));
 }

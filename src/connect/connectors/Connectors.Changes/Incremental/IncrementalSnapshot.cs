@@ -59,8 +59,8 @@ internal sealed class IncrementalSnapshot(
         {
             if (settings.HasIncrementalSnapshots)
             {
-                Accept(await source.ListAsync(cancellation));
-                _nextListing = After(source.ListInterval);
+                UpdatePendingTables(await source.ListAsync(cancellation));
+                _nextListing = GetDeadline(source.ListInterval);
             }
         }
         catch (SnapshotDelayedException e)
@@ -87,8 +87,8 @@ internal sealed class IncrementalSnapshot(
         while (IsDue)
         {
             var reportedProgress = progress.Current;
-            await using var rows = StepAsync(cancellation).GetAsyncEnumerator(cancellation);
-            while (await MoveAsync(rows))
+            await using var rows = RunNextStepAsync(cancellation).GetAsyncEnumerator(cancellation);
+            while (await MoveNextOrPostponeAsync(rows))
             {
                 var (table, values, _) = rows.Current;
                 reportedProgress = progress.Current;
@@ -109,23 +109,23 @@ internal sealed class IncrementalSnapshot(
         _ending.Dispose();
     }
 
-    private async IAsyncEnumerable<SnapshotRow> StepAsync([EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<SnapshotRow> RunNextStepAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
         if (_window is { } window)
         {
             _window = null;
-            foreach (var row in Close(window))
+            foreach (var row in EmitChunkRows(window))
             {
                 yield return row;
             }
         }
         else if (IsListingDue)
         {
-            await ListAsync(cancellation);
+            await RefreshTableListAsync(cancellation);
         }
         else if (_end?.Table != _pending[0])
         {
-            await BeginAsync(_pending[0], cancellation);
+            await BeginTableAsync(_pending[0], cancellation);
         }
         else if (_pending[0] is { KeyOrder: null } table)
         {
@@ -135,16 +135,16 @@ internal sealed class IncrementalSnapshot(
                 yield return row;
             }
 
-            Complete(table);
+            CompleteTable(table);
         }
         else
         {
-            await OpenAsync(_pending[0], cancellation);
+            await ReadChunkAsync(_pending[0], cancellation);
         }
     }
 
     /// <summary>Starts a listing, or takes its result. Changes wait only for the very first one, which decides what counts as read.</summary>
-    private async Task ListAsync(CancellationToken cancellation)
+    private async Task RefreshTableListAsync(CancellationToken cancellation)
     {
         var listing = _listing ??= source.ListAsync(_ending.Token);
         if (progress.Current is null)
@@ -159,10 +159,10 @@ internal sealed class IncrementalSnapshot(
         }
 
         _listing = null;
-        _nextListing = After(source.ListInterval);
+        _nextListing = GetDeadline(source.ListInterval);
         try
         {
-            Accept(await listing);
+            UpdatePendingTables(await listing);
         }
         catch (SnapshotDelayedException e)
         {
@@ -170,7 +170,7 @@ internal sealed class IncrementalSnapshot(
         }
     }
 
-    private void Accept(IReadOnlyList<ListedTable> listed)
+    private void UpdatePendingTables(IReadOnlyList<ListedTable> listed)
     {
         var names = listed
             .Where(table => table.MayPauseLogging && progress.HasNewFile(table))
@@ -194,7 +194,7 @@ internal sealed class IncrementalSnapshot(
         }
     }
 
-    private async Task BeginAsync(ListedTable table, CancellationToken cancellation)
+    private async Task BeginTableAsync(ListedTable table, CancellationToken cancellation)
     {
         string?[] end = [];
         if (table.KeyOrder is not null)
@@ -202,7 +202,7 @@ internal sealed class IncrementalSnapshot(
             var highest = await source.ReadAsync(new ChunkQuery(table, MaxRows: 1, IsDescending: true), cancellation).ToListAsync(cancellation);
             if (highest is not [var last])
             {
-                Complete(table);
+                CompleteTable(table);
                 return;
             }
 
@@ -212,10 +212,10 @@ internal sealed class IncrementalSnapshot(
         // Let the changes catch up first. Those from before a rewrite, or of an earlier table with this name, must not replace rows.
         _window = new Window(table, null, await source.FindHighWatermarkAsync(cancellation));
         _end = (table, end);
-        Report(table);
+        ReportCurrentTable(table);
     }
 
-    private async Task OpenAsync(ListedTable table, CancellationToken cancellation)
+    private async Task ReadChunkAsync(ListedTable table, CancellationToken cancellation)
     {
         var rows = new List<SnapshotRow>();
         var length = 0L;
@@ -231,18 +231,18 @@ internal sealed class IncrementalSnapshot(
 
         if (rows.Count == 0)
         {
-            Complete(table);
+            CompleteTable(table);
             return;
         }
 
         // The server sends all rows of a query, also those after an early end. So ask for about as many as fit.
         _chunkRows = (int)Math.Clamp(MaxChunkLength * rows.Count / Math.Max(length, 1), 1, settings.ChunkRows);
         _retryDelay = FirstRetryDelay;
-        Report(table);
+        ReportCurrentTable(table);
         _window = new Window(table, new Chunk(rows), await source.FindHighWatermarkAsync(cancellation));
     }
 
-    private IEnumerable<SnapshotRow> Close(Window window)
+    private IEnumerable<SnapshotRow> EmitChunkRows(Window window)
     {
         if (window.Chunk is null or { IsStale: true })
         {
@@ -258,7 +258,7 @@ internal sealed class IncrementalSnapshot(
         progress.Advance(window.Table, window.Chunk.LastKey);
     }
 
-    private void Complete(ListedTable table)
+    private void CompleteTable(ListedTable table)
     {
         progress.Complete(table);
         _pending.Remove(table);
@@ -269,7 +269,7 @@ internal sealed class IncrementalSnapshot(
         }
     }
 
-    private async ValueTask<bool> MoveAsync(IAsyncEnumerator<SnapshotRow> rows)
+    private async ValueTask<bool> MoveNextOrPostponeAsync(IAsyncEnumerator<SnapshotRow> rows)
     {
         try
         {
@@ -285,7 +285,7 @@ internal sealed class IncrementalSnapshot(
                 _pending = [.. _pending.Skip(1), table];
             }
 
-            _nextRead = After(_retryDelay);
+            _nextRead = GetDeadline(_retryDelay);
             _nextListing = Math.Min(_nextListing, _nextRead);
             var doubledDelay = _retryDelay * 2;
             _retryDelay = doubledDelay < source.ListInterval ? doubledDelay : source.ListInterval;
@@ -293,7 +293,7 @@ internal sealed class IncrementalSnapshot(
         }
     }
 
-    private void Report(ListedTable table) =>
+    private void ReportCurrentTable(ListedTable table) =>
         context.ReportStatus(Subject, $"Reads the rows of {table} between the changes. Tables that follow: {_pending.Count - 1}.");
 
     private void ReportDelay(string sentence, SnapshotDelayedException delay)
@@ -308,7 +308,7 @@ internal sealed class IncrementalSnapshot(
         }
     }
 
-    private static long After(TimeSpan delay) => Environment.TickCount64 + (long)delay.TotalMilliseconds;
+    private static long GetDeadline(TimeSpan delay) => Environment.TickCount64 + (long)delay.TotalMilliseconds;
 
     /// <param name="Chunk">Null before the first chunk of a table.</param>
     /// <param name="IsClosed">Whether the changes have reached the high watermark.</param>

@@ -25,20 +25,20 @@ internal sealed class SnapshotProgress
 
     private readonly ChangeSettings _settings;
     private readonly string _scope;
-    private Dictionary<string, string> _read = [];
+    private Dictionary<string, string> _readTableVersions = [];
 
     /// <param name="offset">Null for the first run.</param>
     /// <exception cref="ConnectException">The offset is not valid.</exception>
     public SnapshotProgress(ChangeSettings settings, IReadOnlyDictionary<string, object?>? offset)
     {
         _settings = settings;
-        _scope = HashOf(settings.Scope);
+        _scope = HashText(settings.Scope);
         if (settings.HasIncrementalSnapshots && offset is not null && Read(offset) is { } stored)
         {
             Current = stored;
             foreach (var entry in stored.Tables.Chunk(EntryLength).Select(letters => new string(letters)))
             {
-                _read[entry[..HashLength]] = entry[HashLength..];
+                _readTableVersions[entry[..HashLength]] = entry[HashLength..];
             }
         }
     }
@@ -85,7 +85,7 @@ internal sealed class SnapshotProgress
     {
         if (_settings.HasIncrementalSnapshots)
         {
-            _read = tables.Where(HasRows).ToDictionary(HashOf, VersionOf);
+            _readTableVersions = tables.Where(HasRows).ToDictionary(HashTable, HashVersion);
             Current = new Stored(JoinTables(), _scope);
         }
     }
@@ -93,7 +93,7 @@ internal sealed class SnapshotProgress
     /// <summary>Counts a table as read, because the log shows that it has just been created.</summary>
     public void Include(ListedTable table)
     {
-        _read[HashOf(table)] = VersionOf(table);
+        _readTableVersions[HashTable(table)] = HashVersion(table);
         Current = Current! with { Tables = JoinTables() };
     }
 
@@ -105,7 +105,7 @@ internal sealed class SnapshotProgress
             Current = new Stored(Current!.Tables, Current.Scope);
         }
 
-        if (_read.Remove(HashOf(table)))
+        if (_readTableVersions.Remove(HashTable(table)))
         {
             Current = Current! with { Tables = JoinTables(), Scope = null };
         }
@@ -122,7 +122,7 @@ internal sealed class SnapshotProgress
 
         var isSameScope = Current!.Scope == _scope;
         var byState = listed.Where(HasRows).ToLookup(table => IsRead(table) || (isSameScope && table.IsLoggedSinceCreation));
-        _read = byState[true].ToDictionary(HashOf, VersionOf);
+        _readTableVersions = byState[true].ToDictionary(HashTable, HashVersion);
         var pending = byState[false].OrderBy(table => FindLastKey(table) is null).ToList();
         var scope = isSameScope || pending.Count == 0 ? _scope : null;
         var next = new Stored(JoinTables(), scope);
@@ -141,18 +141,18 @@ internal sealed class SnapshotProgress
     }
 
     /// <summary>Whether a table has got another file since the last <see cref="Update"/>, and still counts as read.</summary>
-    public bool HasNewFile(ListedTable table) => IsRead(table) && _read[HashOf(table)][..PartLength] != VersionOf(table)[..PartLength];
+    public bool HasNewFile(ListedTable table) => IsRead(table) && _readTableVersions[HashTable(table)][..PartLength] != HashVersion(table)[..PartLength];
 
     /// <returns>The key up to which a table was read; null at its start.</returns>
     public string?[]? FindLastKey(ListedTable table) =>
-        Current is { ChunkAfter: { } after } && Current.ChunkTable == ChunkHashOf(table) ? ParseKey(after) : null;
+        Current is { ChunkAfter: { } after } && Current.ChunkTable == HashChunkTable(table) ? ParseKey(after) : null;
 
     public void Advance(ListedTable table, string?[] key) =>
-        Current = Current! with { ChunkTable = ChunkHashOf(table), ChunkAfter = JsonSerializer.Serialize(key) };
+        Current = Current! with { ChunkTable = HashChunkTable(table), ChunkAfter = JsonSerializer.Serialize(key) };
 
     public void Complete(ListedTable table)
     {
-        _read[HashOf(table)] = VersionOf(table);
+        _readTableVersions[HashTable(table)] = HashVersion(table);
         Current = new Stored(JoinTables(), Current!.Scope);
     }
 
@@ -161,8 +161,8 @@ internal sealed class SnapshotProgress
     /// <remarks>A table without a key is not read again after a rewrite, because its rows would not replace the old ones.</remarks>
     private bool IsRead(ListedTable table)
     {
-        var version = VersionOf(table);
-        if (!_read.TryGetValue(HashOf(table), out var readVersion))
+        var version = HashVersion(table);
+        if (!_readTableVersions.TryGetValue(HashTable(table), out var readVersion))
         {
             return false;
         }
@@ -172,23 +172,23 @@ internal sealed class SnapshotProgress
             || readVersion[PartLength..] == version[PartLength..];
     }
 
-    private string JoinTables() => string.Concat(_read.Select(entry => entry.Key + entry.Value).Order(StringComparer.Ordinal));
+    private string JoinTables() => string.Concat(_readTableVersions.Select(entry => entry.Key + entry.Value).Order(StringComparer.Ordinal));
 
-    private static string VersionOf(ListedTable table) => HashOf(table.Version.Storage)[..PartLength] + HashOf(table.Version.Columns)[..PartLength];
+    private static string HashVersion(ListedTable table) => HashText(table.Version.Storage)[..PartLength] + HashText(table.Version.Columns)[..PartLength];
 
     private static string?[]? ParseKey(string json) => JsonSerializer.Deserialize<string?[]>(json);
 
-    private static string HashOf(ListedTable table) => HashOf($"{table.Schema}\0{table.Name}\0{table.Id}");
+    private static string HashTable(ListedTable table) => HashText($"{table.Schema}\0{table.Name}\0{table.Id}");
 
-    private static string ChunkHashOf(ListedTable table) => HashOf($"{HashOf(table)}\0{table.KeyOrder}\0{table.Version.Storage}");
+    private static string HashChunkTable(ListedTable table) => HashText($"{HashTable(table)}\0{table.KeyOrder}\0{table.Version.Storage}");
 
-    private static string HashOf(string text) => Base64Url.EncodeToString(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, HashBytes));
+    private static string HashText(string text) => Base64Url.EncodeToString(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, HashBytes));
 
     /// <param name="Scope">Stands for the lists under which <paramref name="Tables"/> was complete; null while tables of other lists wait.</param>
     /// <param name="ChunkAfter">The last key that was read of <paramref name="ChunkTable"/>, as a JSON array.</param>
     public sealed record Stored(string Tables, string? Scope, string? ChunkTable = null, string? ChunkAfter = null)
     {
-        public bool Has(ListedTable table) => Tables.Contains(HashOf(table), StringComparison.Ordinal);
+        public bool Has(ListedTable table) => Tables.Contains(HashTable(table), StringComparison.Ordinal);
 
         public IReadOnlyDictionary<string, object?> AddTo(IReadOnlyDictionary<string, object?> position)
         {

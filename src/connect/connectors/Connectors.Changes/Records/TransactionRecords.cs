@@ -27,7 +27,7 @@ internal sealed class TransactionRecords(ChangeSettings settings, Envelope envel
     private long _count;
 
     public IReadOnlyList<SourceRecord> Insert(CapturedTable table, string?[] values, Struct source, IReadOnlyDictionary<string, object?> offset) =>
-        Write(table, "c", table.KeyOf(values), null, table.RowOf(values), source, offset);
+        CreateChangeRecords(table, "c", table.KeyOf(values), null, table.RowOf(values), source, offset);
 
     /// <summary>A changed key becomes a delete and a create, each with the other key in a header.</summary>
     /// <param name="old">The old row, or at least its key; null if the server has sent neither.</param>
@@ -41,13 +41,13 @@ internal sealed class TransactionRecords(ChangeSettings settings, Envelope envel
         var oldKey = old is null || key is null ? null : table.KeyOf(old);
         if (oldKey is null || oldKey.Equals(key))
         {
-            return Write(table, "u", key, before, row, source, offset);
+            return CreateChangeRecords(table, "u", key, before, row, source, offset);
         }
 
         return
         [
             .. Delete(table, old!, source, offset, new Header("__debezium.newkey", key!.Schema, key)),
-            .. Write(table, "c", key, null, row, source, offset, new Header("__debezium.oldkey", key.Schema, oldKey)),
+            .. CreateChangeRecords(table, "c", key, null, row, source, offset, new Header("__debezium.oldkey", key.Schema, oldKey)),
         ];
     }
 
@@ -55,7 +55,7 @@ internal sealed class TransactionRecords(ChangeSettings settings, Envelope envel
         CapturedTable table, string?[] values, Struct source, IReadOnlyDictionary<string, object?> offset, params IReadOnlyList<Header> headers)
     {
         var key = table.KeyOf(values);
-        var deleted = Write(table, "d", key, table.RowOf(values), null, source, offset, headers);
+        var deleted = CreateChangeRecords(table, "d", key, table.RowOf(values), null, source, offset, headers);
         if (key is null || !settings.HasTombstones)
         {
             return deleted;
@@ -65,7 +65,7 @@ internal sealed class TransactionRecords(ChangeSettings settings, Envelope envel
     }
 
     public IReadOnlyList<SourceRecord> Truncate(CapturedTable table, Struct source, IReadOnlyDictionary<string, object?> offset) =>
-        Write(table, "t", null, null, null, source, offset);
+        CreateChangeRecords(table, "t", null, null, null, source, offset);
 
     /// <param name="offset">The offset after the transaction.</param>
     /// <returns>Null if the transaction had no BEGIN record.</returns>
@@ -78,27 +78,27 @@ internal sealed class TransactionRecords(ChangeSettings settings, Envelope envel
 
         var collections = _counts.Select(
             count => new Struct(Collection) { ["data_collection"] = count.Key, ["event_count"] = count.Value });
-        return Mark("END", offset, _count, [.. collections]);
+        return CreateBoundaryRecord("END", offset, _count, [.. collections]);
     }
 
-    private IReadOnlyList<SourceRecord> Write(
+    private IReadOnlyList<SourceRecord> CreateChangeRecords(
         CapturedTable table, string operation, Struct? key, Struct? before, Struct? after, Struct source, IReadOnlyDictionary<string, object?> offset,
         params IReadOnlyList<Header> headers)
     {
-        var transactionBlock = settings.HasTransactions ? Next(table) : null;
+        var transactionBlock = settings.HasTransactions ? CountChange(table) : null;
         var change = envelope.Change(table, operation, key, before, after, source, offset, transactionBlock) with { Headers = headers };
-        return _count == 1 ? [Mark("BEGIN", offset, null, null), change] : [change];
+        return _count == 1 ? [CreateBoundaryRecord("BEGIN", offset, null, null), change] : [change];
     }
 
     /// <summary>Counts a change, and returns its place in the transaction.</summary>
-    private Struct Next(CapturedTable table)
+    private Struct CountChange(CapturedTable table)
     {
         var name = settings.FullNameOf(table.SchemaName, table.Name);
         _counts[name] = _counts.GetValueOrDefault(name) + 1;
         return new Struct(Envelope.TransactionBlock) { ["id"] = id, ["total_order"] = ++_count, ["data_collection_order"] = _counts[name] };
     }
 
-    private SourceRecord Mark(string status, IReadOnlyDictionary<string, object?> offset, long? count, object?[]? collections) => new(
+    private SourceRecord CreateBoundaryRecord(string status, IReadOnlyDictionary<string, object?> offset, long? count, object?[]? collections) => new(
         envelope.Partition,
         offset,
         $"{settings.Prefix}.transaction",

@@ -64,8 +64,8 @@ internal sealed class CapturedTable
         SchemaName = schema;
         Name = name;
         Topic = settings.TopicOf(schema, name);
-        _keys = WithFields(settings, keys);
-        _columns = WithFields(
+        _keys = AssignFieldNames(settings, keys);
+        _columns = AssignFieldNames(
             settings,
             columns.Where(column => settings.HasColumn(schema, name, column.Name))
                 .Select(column => column with { Type = settings.Masks.Apply(column.Type, schema, name, column.Name) }));
@@ -99,7 +99,7 @@ internal sealed class CapturedTable
         var row = new Struct(_row);
         foreach (var (field, column) in _columns)
         {
-            row[field] = ValueOf(column, values[column.Position]);
+            row[field] = ParseValue(column, values[column.Position]);
         }
 
         return row;
@@ -115,7 +115,7 @@ internal sealed class CapturedTable
         var key = new Struct(KeySchema);
         foreach (var (field, column) in _keys)
         {
-            key[field] = ValueOf(column with { IsOptional = false }, values[column.Position]);
+            key[field] = ParseValue(column with { IsOptional = false }, values[column.Position]);
         }
 
         return key;
@@ -125,7 +125,7 @@ internal sealed class CapturedTable
     public string?[] KeyValuesOf(string?[] values) => [.. _keys.Select(key => values[key.Column.Position])];
 
     /// <exception cref="ConnectException">Two columns would have the same field.</exception>
-    private List<(string Field, CapturedColumn Column)> WithFields(ChangeSettings settings, IEnumerable<CapturedColumn> columns)
+    private List<(string Field, CapturedColumn Column)> AssignFieldNames(ChangeSettings settings, IEnumerable<CapturedColumn> columns)
     {
         var fields = columns.Select(column => (Field: settings.FieldOf(column.Name), Column: column)).ToList();
         var collision = fields
@@ -141,7 +141,7 @@ internal sealed class CapturedTable
         return fields;
     }
 
-    private object? ValueOf(CapturedColumn column, string? text)
+    private object? ParseValue(CapturedColumn column, string? text)
     {
         var lacksPlaceholder = IsUnavailable(text) && column.Type.Unavailable is null;
         if (text is null || column.Type.IsNull?.Invoke(text) == true || lacksPlaceholder)

@@ -44,8 +44,8 @@ internal static class TimeText
     {
         var parts = text.TrimStart('-').Split(':');
         var seconds = parts.Length > 2 ? decimal.Parse(parts[2], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture) : 0;
-        var hours = Number(parts[0]);
-        var minutes = Number(parts.ElementAtOrDefault(1) ?? "");
+        var hours = ParseDigits(parts[0]);
+        var minutes = ParseDigits(parts.ElementAtOrDefault(1) ?? "");
         var micros = (((hours * 3600) + (minutes * 60)) * 1_000_000L) + (long)(seconds * 1_000_000);
         return text[0] == '-' ? -micros : micros;
     }
@@ -75,5 +75,5 @@ internal static class TimeText
         return (long)count;
     }
 
-    private static int Number(string text) => int.Parse(text, NumberStyles.None, CultureInfo.InvariantCulture);
+    private static int ParseDigits(string text) => int.Parse(text, NumberStyles.None, CultureInfo.InvariantCulture);
 }

@@ -12,7 +12,7 @@ internal sealed record ColumnType(string Name, IReadOnlyList<string> Arguments, 
     {
         var parenthesis = text.IndexOf('(');
         var name = parenthesis < 0 ? text : text[..parenthesis];
-        var arguments = parenthesis < 0 ? [] : Divide(text[(parenthesis + 1)..^1]);
+        var arguments = parenthesis < 0 ? [] : SplitArguments(text[(parenthesis + 1)..^1]);
         return name switch
         {
             // These wrappers say how a value is stored, not what type it has.
@@ -41,7 +41,7 @@ internal sealed record ColumnType(string Name, IReadOnlyList<string> Arguments, 
     }
 
     /// <summary>Splits at commas outside parentheses and quotes.</summary>
-    private static List<string> Divide(string text)
+    private static List<string> SplitArguments(string text)
     {
         var parts = new List<string>();
         var depth = 0;

@@ -11,12 +11,12 @@ internal sealed record MaterializedView(string Name, string Definition);
 internal sealed class TableCatalog(ClickHouseServer server, TimeSpan refreshInterval)
 {
     private readonly Dictionary<string, Table?> _tables = [];
-    private long _since = Environment.TickCount64;
+    private long _lastRefreshMs = Environment.TickCount64;
 
     /// <returns>Null where there is none of that name.</returns>
     public async ValueTask<Table?> FindAsync(string name, CancellationToken cancellation)
     {
-        if (refreshInterval > TimeSpan.Zero && Environment.TickCount64 - _since > refreshInterval.TotalMilliseconds)
+        if (refreshInterval > TimeSpan.Zero && Environment.TickCount64 - _lastRefreshMs > refreshInterval.TotalMilliseconds)
         {
             Forget();
         }
@@ -24,7 +24,7 @@ internal sealed class TableCatalog(ClickHouseServer server, TimeSpan refreshInte
         if (!_tables.TryGetValue(name, out var table))
         {
             var columns = await server.QueryAsync(
-                $"SELECT name, type FROM system.columns WHERE database = {Sql.Text(server.Database)} AND table = {Sql.Text(name)} AND default_kind "
+                $"SELECT name, type FROM system.columns WHERE database = {Sql.QuoteString(server.Database)} AND table = {Sql.QuoteString(name)} AND default_kind "
                 + "NOT IN ('MATERIALIZED', 'ALIAS')",
                 cancellation);
             if (columns.Count > 0)
@@ -42,7 +42,7 @@ internal sealed class TableCatalog(ClickHouseServer server, TimeSpan refreshInte
     public async Task<bool> KeepsAllRowsAsync(string name, CancellationToken cancellation)
     {
         var rows = await server.QueryAsync(
-            $"SELECT engine FROM system.tables WHERE database = {Sql.Text(server.Database)} AND name = {Sql.Text(name)}", cancellation);
+            $"SELECT engine FROM system.tables WHERE database = {Sql.QuoteString(server.Database)} AND name = {Sql.QuoteString(name)}", cancellation);
         return rows is [[var engine]]
             && engine is "MergeTree" or "ReplicatedMergeTree" or "SharedMergeTree" or "Memory" or "Log" or "TinyLog" or "StripeLog";
     }
@@ -67,16 +67,16 @@ internal sealed class TableCatalog(ClickHouseServer server, TimeSpan refreshInte
     public void Forget()
     {
         _tables.Clear();
-        _since = Environment.TickCount64;
+        _lastRefreshMs = Environment.TickCount64;
     }
 }
 
 /// <summary>Quotes names and strings from users for use in statements.</summary>
 internal static class Sql
 {
-    public static string Name(string name) => $"`{Escape(name).Replace("`", "\\`", StringComparison.Ordinal)}`";
+    public static string QuoteName(string name) => $"`{Escape(name).Replace("`", "\\`", StringComparison.Ordinal)}`";
 
-    public static string Text(string text) => $"'{Escape(text).Replace("'", "\\'", StringComparison.Ordinal)}'";
+    public static string QuoteString(string text) => $"'{Escape(text).Replace("'", "\\'", StringComparison.Ordinal)}'";
 
     private static string Escape(string text) => text.Replace("\\", "\\\\", StringComparison.Ordinal);
 }

@@ -6,14 +6,14 @@ internal static class TableCreator
     private const int MaxDigits = 38;
 
     /// <param name="hasMaps">Whether the server supports maps, dates before 1970, and times with fractions of a second.</param>
-    public static string StatementFor(string table, Schema schema, bool hasMaps)
+    public static string BuildCreateStatement(string table, Schema schema, bool hasMaps)
     {
-        var columns = schema.Fields.Select(field => $"{Sql.Name(field.Name)} {TypeOf(field.Schema, hasMaps)}");
-        return $"CREATE TABLE IF NOT EXISTS {Sql.Name(table)} ({string.Join(", ", columns)}) "
+        var columns = schema.Fields.Select(field => $"{Sql.QuoteName(field.Name)} {GetColumnType(field.Schema, hasMaps)}");
+        return $"CREATE TABLE IF NOT EXISTS {Sql.QuoteName(table)} ({string.Join(", ", columns)}) "
             + "ENGINE = MergeTree() ORDER BY tuple()";
     }
 
-    private static string TypeOf(Schema schema, bool hasMaps)
+    private static string GetColumnType(Schema schema, bool hasMaps)
     {
         var type = (schema.Name, schema.Type) switch
         {
@@ -27,9 +27,9 @@ internal static class TableCreator
             (_, SchemaType.Float32) => "Float32",
             (_, SchemaType.Float64) => "Float64",
             (_, SchemaType.Boolean) => "UInt8",
-            (_, SchemaType.Array) when schema.ValueSchema is { } element => $"Array({TypeOf(element, hasMaps)})",
+            (_, SchemaType.Array) when schema.ValueSchema is { } element => $"Array({GetColumnType(element, hasMaps)})",
             (_, SchemaType.Map) when hasMaps && schema is { KeySchema: { } key, ValueSchema: { } value } =>
-                $"Map({TypeOf(key with { IsOptional = false }, hasMaps)}, {TypeOf(value, hasMaps)})",
+                $"Map({GetColumnType(key with { IsOptional = false }, hasMaps)}, {GetColumnType(value, hasMaps)})",
             _ => "String",
         };
         var isCollection = type.StartsWith("Array", StringComparison.Ordinal)

@@ -12,7 +12,7 @@ internal sealed partial class TimeWriter(bool isNewServer, Action<string, string
     /// <summary>Beyond 9999-12-31, which many tables hold. As milliseconds, this is still the first hour of 1970.</summary>
     private const int MaxDays = 3_000_000;
 
-    private readonly HashSet<string> _reported = [];
+    private readonly HashSet<string> _reportedColumns = [];
 
     /// <summary>Times carry their zone, so that neither the server's nor the column's changes them. Texts in range stay as they are.</summary>
     /// <param name="toInteger">Reads a value that is no time as a number.</param>
@@ -29,7 +29,7 @@ internal sealed partial class TimeWriter(bool isNewServer, Action<string, string
         else if (value is not string text)
         {
             var number = toInteger(value);
-            time = isDate ? DateOf(number) : TimeOf(number, digits);
+            time = isDate ? ConvertNumberToDate(number) : ConvertNumberToTime(number, digits);
         }
         else if (WideTime.TryParse(text, out time, out var offset))
         {
@@ -50,7 +50,7 @@ internal sealed partial class TimeWriter(bool isNewServer, Action<string, string
         }
 
         var format = isDate ? "" : GetTimeFormat(digits);
-        var (first, end) = RangeOf(type.Name, digits);
+        var (first, end) = GetTimeRange(type.Name, digits);
         var closest = new WideTime(Int128.Clamp(time.Ticks, first.Ticks, end.Ticks - 1));
         if (closest == time)
         {
@@ -63,7 +63,7 @@ internal sealed partial class TimeWriter(bool isNewServer, Action<string, string
             throw new DataException($"{problem} Give the column a wider type, or set {ClickHouseSinkConnector.ClampsTimes}=true.");
         }
 
-        if (_reported.Add(column))
+        if (_reportedColumns.Add(column))
         {
             tellClamped(column, $"The column '{column}' gets the closest time that it holds: {problem}");
         }
@@ -82,14 +82,14 @@ internal sealed partial class TimeWriter(bool isNewServer, Action<string, string
     }
 
     /// <summary>JSON without a schema gives dates as days since 1970. A number too large for days is read as milliseconds.</summary>
-    private static WideTime DateOf(BigInteger number) =>
+    private static WideTime ConvertNumberToDate(BigInteger number) =>
         BigInteger.Abs(number) > MaxDays ? WideTime.OfMilliseconds((long)number) : WideTime.OfDays((int)number);
 
     /// <summary>
     /// Reads numbers as ClickHouse does: as seconds, or in the fraction of a second that the column uses. A number too large for the seconds of
     /// a DateTime is in milliseconds, as in JSON without a schema.
     /// </summary>
-    private static WideTime TimeOf(BigInteger number, int digits)
+    private static WideTime ConvertNumberToTime(BigInteger number, int digits)
     {
         if (digits > 0 || number <= uint.MaxValue)
         {
@@ -100,7 +100,7 @@ internal sealed partial class TimeWriter(bool isNewServer, Action<string, string
     }
 
     /// <returns>The end is exclusive.</returns>
-    private (WideTime First, WideTime End) RangeOf(string type, int digits) => type switch
+    private (WideTime First, WideTime End) GetTimeRange(string type, int digits) => type switch
     {
         "DateTime64" when digits == 9 => (new DateTime(1900, 1, 1), new DateTime(2262, 4, 11, 23, 47, 16)),
         "DateTime64" or "Date32" => (new DateTime(1900, 1, 1), new DateTime(2300, 1, 1)),

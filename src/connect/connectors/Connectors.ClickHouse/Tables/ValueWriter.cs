@@ -69,7 +69,7 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? re
         {
             case "Array":
                 json.WriteStartArray();
-                foreach (var item in value as IReadOnlyList<object?> ?? throw Mismatch(value))
+                foreach (var item in value as IReadOnlyList<object?> ?? throw CreateMismatchError(value))
                 {
                     Write(json, column, type.Parts[0].Type, schema?.ValueSchema, item);
                 }
@@ -78,10 +78,10 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? re
                 break;
             case "Map":
                 json.WriteStartObject();
-                foreach (var (key, item) in FieldsOf(value) ?? throw Mismatch(value))
+                foreach (var (key, item) in FieldsOf(value) ?? throw CreateMismatchError(value))
                 {
                     json.WritePropertyName(key);
-                    Write(json, column, type.Parts[1].Type, PartOf(schema, key), item);
+                    Write(json, column, type.Parts[1].Type, FindElementSchema(schema, key), item);
                 }
 
                 json.WriteEndObject();
@@ -90,29 +90,29 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? re
                 WriteTuple(json, column, type, schema, value);
                 break;
             case "Bool":
-                json.WriteBooleanValue(value as bool? ?? !IntegerOf(value).IsZero);
+                json.WriteBooleanValue(value as bool? ?? !ConvertToInteger(value).IsZero);
                 break;
             case "Float32" or "Float64" or "BFloat16":
                 WriteFloat(json, type, value);
                 break;
             case "Decimal" or "Decimal32" or "Decimal64" or "Decimal128" or "Decimal256":
-                var exact = DecimalOf(value);
+                var exact = ConvertToDecimal(value);
                 var scale = int.Parse(type.Arguments[^1], CultureInfo.InvariantCulture);
                 json.WriteRawValue(exact.WithScale(scale).ToString());
                 break;
             case "DateTime" or "DateTime32" or "DateTime64" or "Date" or "Date32":
-                json.WriteStringValue(_times.Write(column, type, WideTime.Of(schema, value) ?? value, IntegerOf));
+                json.WriteStringValue(_times.Write(column, type, WideTime.Of(schema, value) ?? value, ConvertToInteger));
                 break;
             case "UUID" when value is string uuid && !Guid.TryParseExact(uuid, "D", out _) && !Guid.TryParseExact(uuid, "N", out _):
                 // Old servers read any letter as a hexadecimal digit.
                 throw new DataException($"'{uuid}' is no UUID.");
             case "String" or "FixedString" or "UUID" or "IPv4" or "IPv6" or "Enum8" or "Enum16":
-                WriteText(json, TextWith(schema, value) ?? value);
+                WriteText(json, FormatWithSchema(schema, value) ?? value);
                 break;
             default:
-                if (RangeOf(type.Name) is { } range)
+                if (FindIntegerRange(type.Name) is { } range)
                 {
-                    WriteInteger(json, IntegerOf(value), range.Min, range.Max);
+                    WriteInteger(json, ConvertToInteger(value), range.Min, range.Max);
                 }
                 else
                 {
@@ -143,7 +143,7 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? re
         };
         if (type.Name != "Float64" && double.IsFinite(number) && float.IsInfinity((float)number))
         {
-            throw new DataException($"{TextOf(value)} is too large.");
+            throw new DataException($"{FormatValue(value)} is too large.");
         }
 
         var literal = number switch
@@ -165,7 +165,7 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? re
         var fitsTuple = list is null ? fields is not null : list.Count == type.Parts.Count;
         if (!fitsTuple)
         {
-            throw Mismatch(value);
+            throw CreateMismatchError(value);
         }
 
         if (isObject)
@@ -187,7 +187,7 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? re
             // Unnamed elements are looked up by their number, starting at 1.
             var key = name ?? (index + 1).ToString(CultureInfo.InvariantCulture);
             var element = list is not null ? list[index] : fields!.GetValueOrDefault(key);
-            Write(json, column, part, PartOf(schema, key), element);
+            Write(json, column, part, FindElementSchema(schema, key), element);
         }
 
         if (isObject)
@@ -205,7 +205,7 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? re
     {
         if (value is not byte[] bytes)
         {
-            json.WriteStringValue(TextOf(value));
+            json.WriteStringValue(FormatValue(value));
             return;
         }
 
@@ -228,7 +228,7 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? re
     }
 
     /// <summary>The text of a value that needs its schema, because it is or may contain a time that .NET's types cannot hold.</summary>
-    private static string? TextWith(Schema? schema, object value)
+    private static string? FormatWithSchema(Schema? schema, object value)
     {
         if (schema?.Type is SchemaType.Array or SchemaType.Map)
         {
@@ -238,7 +238,7 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? re
         return LogicalTypes.IsWide(schema, value) ? Untyped.ToText(schema, value).Trim('"') : null;
     }
 
-    private static string TextOf(object value) => value switch
+    private static string FormatValue(object value) => value switch
     {
         string text => text,
         DateTime time => time.ToString("yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'", CultureInfo.InvariantCulture),
@@ -252,21 +252,21 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? re
     public static IEnumerable<KeyValuePair<string, object?>>? FieldsOf(object? value) => value switch
     {
         Struct structValue => structValue.Schema.Fields.Select((field, index) => KeyValuePair.Create(field.Name, structValue[index])),
-        IReadOnlyDictionary<object, object?> map => map.Select(pair => KeyValuePair.Create(TextOf(pair.Key), pair.Value)),
+        IReadOnlyDictionary<object, object?> map => map.Select(pair => KeyValuePair.Create(FormatValue(pair.Key), pair.Value)),
         _ => null,
     };
 
-    private static Schema? PartOf(Schema? schema, string name) => schema?.ValueSchema ?? schema?.FieldOf(name)?.Schema;
+    private static Schema? FindElementSchema(Schema? schema, string name) => schema?.ValueSchema ?? schema?.FieldOf(name)?.Schema;
 
-    private static BigDecimal DecimalOf(object value) => value switch
+    private static BigDecimal ConvertToDecimal(object value) => value switch
     {
         BigDecimal exact => exact,
         float or double => BigDecimal.Parse(Convert.ToString(value, CultureInfo.InvariantCulture)!),
         string text => BigDecimal.Parse(text),
-        _ => new BigDecimal(IntegerOf(value), 0),
+        _ => new BigDecimal(ConvertToInteger(value), 0),
     };
 
-    private static BigInteger IntegerOf(object value) => value switch
+    private static BigInteger ConvertToInteger(object value) => value switch
     {
         sbyte or short or int or long => Convert.ToInt64(value, CultureInfo.InvariantCulture),
         bool flag => flag ? 1 : 0,
@@ -277,11 +277,11 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? re
         DateTime time => new DateTimeOffset(time.Ticks, TimeSpan.Zero).ToUnixTimeMilliseconds(),
         DateOnly day => day.DayNumber - DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber,
         TimeOnly time => (long)time.ToTimeSpan().TotalMilliseconds,
-        _ => throw Mismatch(value),
+        _ => throw CreateMismatchError(value),
     };
 
     /// <returns>Null if the type is not an integer type.</returns>
-    private static (BigInteger Min, BigInteger Max)? RangeOf(string type)
+    private static (BigInteger Min, BigInteger Max)? FindIntegerRange(string type)
     {
         var isUnsigned = type.StartsWith("UInt", StringComparison.Ordinal);
         var prefix = isUnsigned ? "UInt" : "Int";
@@ -300,5 +300,5 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? re
         return (-limit, limit - 1);
     }
 
-    private static DataException Mismatch(object value) => new($"A value of the type {value.GetType().Name} does not fit.");
+    private static DataException CreateMismatchError(object value) => new($"A value of the type {value.GetType().Name} does not fit.");
 }

@@ -18,14 +18,14 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
     private const string TimeFormat = "strict_date_time||epoch_millis||strict_date_optional_time";
 
     /// <summary>The mapping of a data stream. It has no dynamic templates, which would replace those of the stream's index template.</summary>
-    public byte[] Write(Schema schema) => JsonSerializer.SerializeToUtf8Bytes(MappingOf(schema));
+    public byte[] Write(Schema schema) => JsonSerializer.SerializeToUtf8Bytes(CreateMapping(schema));
 
     /// <summary>The part of the mapping that an index lacks. Without it, the server would map dates as numbers, and doubles as floats.</summary>
     /// <param name="indices">The server's mappings by index. An alias may cover several.</param>
     /// <returns>Null if nothing is lacking, or if the user has set how the index maps new fields.</returns>
     public byte[]? WriteMissing(Schema schema, byte[] indices)
     {
-        var wanted = MappingOf(schema);
+        var wanted = CreateMapping(schema);
         var templates = new JsonObject();
         foreach (var present in JsonNode.Parse(indices)!.AsObject().Select(index => index.Value?["mappings"]).OfType<JsonObject>())
         {
@@ -37,7 +37,7 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
                 return null;
             }
 
-            RemoveMapped(wanted, present);
+            RemoveMappedFields(wanted, present);
             foreach (var (name, template) in existingTemplates)
             {
                 templates[name] = template!.DeepClone();
@@ -57,7 +57,7 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
         return needsUpdate ? JsonSerializer.SerializeToUtf8Bytes(wanted) : null;
     }
 
-    private static void RemoveMapped(JsonObject wanted, JsonObject present)
+    private static void RemoveMappedFields(JsonObject wanted, JsonObject present)
     {
         var fields = wanted[Properties]!.AsObject();
         foreach (var (name, field) in fields.ToList())
@@ -70,7 +70,7 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
             var isPlainObject = field![Properties] is not null && mapped.Count == 1 && mapped.ContainsKey(Properties);
             if (isPlainObject)
             {
-                RemoveMapped(field.AsObject(), mapped);
+                RemoveMappedFields(field.AsObject(), mapped);
             }
 
             if (!isPlainObject || field[Properties]!.AsObject().Count == 0)
@@ -92,40 +92,40 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
         return node as JsonObject;
     }
 
-    private bool IsObject(Schema schema) => compactsMaps && schema is { Type: SchemaType.Map, KeySchema.Type: SchemaType.String };
+    private bool IsCompactMap(Schema schema) => compactsMaps && schema is { Type: SchemaType.Map, KeySchema.Type: SchemaType.String };
 
     /// <returns>Null for a value without fields.</returns>
-    private IReadOnlyList<Field>? FieldsOf(Schema schema) => schema.Type switch
+    private IReadOnlyList<Field>? FindFields(Schema schema) => schema.Type switch
     {
         SchemaType.Struct => schema.Fields,
-        SchemaType.Map when IsObject(schema) => [new Field("*", schema.ValueSchema!)],
+        SchemaType.Map when IsCompactMap(schema) => [new Field("*", schema.ValueSchema!)],
         SchemaType.Map => [new Field("key", schema.KeySchema!), new Field("value", schema.ValueSchema!)],
         _ => null,
     };
 
-    private JsonObject MappingOf(Schema schema)
+    private JsonObject CreateMapping(Schema schema)
     {
         // Arrays need no mapping of their own: any field in these engines may have several values.
         if (schema.Type == SchemaType.Array)
         {
-            return MappingOf(schema.ValueSchema!);
+            return CreateMapping(schema.ValueSchema!);
         }
 
-        if (IsObject(schema))
+        if (IsCompactMap(schema))
         {
             return new JsonObject { ["type"] = "object" };
         }
 
-        if (FieldsOf(schema) is { } fields)
+        if (FindFields(schema) is { } fields)
         {
-            return new JsonObject { [Properties] = MappingOf(fields) };
+            return new JsonObject { [Properties] = CreateMapping(fields) };
         }
 
-        return TypeOf(schema);
+        return CreateScalarMapping(schema);
     }
 
-    private JsonObject MappingOf(IReadOnlyList<Field> fields) =>
-        new(fields.Select(field => KeyValuePair.Create(field.Name, (JsonNode?)MappingOf(field.Schema))));
+    private JsonObject CreateMapping(IReadOnlyList<Field> fields) =>
+        new(fields.Select(field => KeyValuePair.Create(field.Name, (JsonNode?)CreateMapping(field.Schema))));
 
     /// <summary>The keys of a map become fields that no schema lists. Templates give them a type where the server would guess another.</summary>
     private void AddTemplates(JsonObject templates, Schema schema, string path, bool isInMap)
@@ -134,18 +134,18 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
         {
             AddTemplates(templates, schema.ValueSchema!, path, isInMap);
         }
-        else if (FieldsOf(schema) is { } fields)
+        else if (FindFields(schema) is { } fields)
         {
             foreach (var field in fields)
             {
                 var fieldPath = path.Length == 0 ? field.Name : $"{path}.{field.Name}";
-                AddTemplates(templates, field.Schema, fieldPath, isInMap || IsObject(schema));
+                AddTemplates(templates, field.Schema, fieldPath, isInMap || IsCompactMap(schema));
             }
         }
         else if (isInMap)
         {
             // A template for any kind of JSON would also match the object that a key with a dot makes.
-            string[] kinds = (string?)TypeOf(schema)["type"] switch
+            string[] kinds = (string?)CreateScalarMapping(schema)["type"] switch
             {
                 "date" => ["long", "double", "string"],
                 "double" => ["long", "double"],
@@ -157,12 +157,12 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
             {
                 templates.TryAdd(
                     $"{TemplatePrefix}{path} {kind}",
-                    new JsonObject { ["path_match"] = path, ["match_mapping_type"] = kind, ["mapping"] = TypeOf(schema) });
+                    new JsonObject { ["path_match"] = path, ["match_mapping_type"] = kind, ["mapping"] = CreateScalarMapping(schema) });
             }
         }
     }
 
-    private JsonObject TypeOf(Schema schema)
+    private JsonObject CreateScalarMapping(Schema schema)
     {
         var type = (schema.Name, schema.Type) switch
         {

@@ -47,7 +47,7 @@ internal sealed class OperationFactory
 
     /// <returns>Null for a record that changes nothing.</returns>
     /// <exception cref="DataException">The record cannot become a document.</exception>
-    public Operation? Make(SinkRecord record, string target)
+    public Operation? CreateOperation(SinkRecord record, string target)
     {
         // Keys are not used as ids in a data stream, which would keep only the first document with each id.
         var hasKey = !_isStream && !IsKeyIgnored(record);
@@ -57,7 +57,7 @@ internal sealed class OperationFactory
             {
                 SinkKeys.Ignore => null,
                 SinkKeys.Delete when hasKey && record.Key is not null =>
-                    Write(record, "delete", target, IdOf(record.Key), VersionOf(record), members: null),
+                    SerializeOperation(record, "delete", target, ConvertKeyToId(record.Key), FindVersion(record), members: null),
                 // Without a key, there is no document to delete: no other record has the same id.
                 SinkKeys.Delete => null,
                 _ => throw new DataException($"The record has no value. {SinkKeys.OnNull} can be '{SinkKeys.Ignore}' or '{SinkKeys.Delete}'."),
@@ -69,8 +69,8 @@ internal sealed class OperationFactory
                 "The value has no fields, and a document needs some. Its converter must bring them, "
                 + "as org.apache.kafka.connect.json.JsonConverter does.");
         var id = ChooseId(record, hasKey);
-        var version = hasKey ? VersionOf(record) : null;
-        return Write(record, ChooseAction(), target, id, version, members);
+        var version = hasKey ? FindVersion(record) : null;
+        return SerializeOperation(record, ChooseAction(), target, id, version, members);
     }
 
     private bool IsKeyIgnored(SinkRecord record) =>
@@ -96,7 +96,7 @@ internal sealed class OperationFactory
 
         if (hasKey)
         {
-            return IdOf(record.Key);
+            return ConvertKeyToId(record.Key);
         }
 
         // Use the original topic: a transform may have merged several topics, whose offsets overlap.
@@ -104,7 +104,7 @@ internal sealed class OperationFactory
         return string.Create(CultureInfo.InvariantCulture, $"{origin.Topic}+{origin.Partition}+{origin.Offset}");
     }
 
-    private static string IdOf(object? key)
+    private static string ConvertKeyToId(object? key)
     {
         var id = key switch
         {
@@ -128,7 +128,7 @@ internal sealed class OperationFactory
     }
 
     /// <returns>Null if the connector sets no version: documents of data streams are never replaced, and upserts use the server's versions.</returns>
-    private long? VersionOf(SinkRecord record)
+    private long? FindVersion(SinkRecord record)
     {
         if (_isStream || _isUpsert)
         {
@@ -150,7 +150,7 @@ internal sealed class OperationFactory
         return version;
     }
 
-    private Operation Write(
+    private Operation SerializeOperation(
         SinkRecord record, string action, string target, string? id, long? version,
         IReadOnlyList<(string Name, Schema? Schema, object? Value)>? members)
     {
@@ -208,7 +208,7 @@ internal sealed class OperationFactory
 
     private void WriteDocument(SinkRecord record, IReadOnlyList<(string Name, Schema? Schema, object? Value)> members)
     {
-        var time = _isStream ? TimeOf(record, members) : default;
+        var time = _isStream ? FindTimestamp(record, members) : default;
         _json.WriteStartObject();
         foreach (var (name, schema, value) in members)
         {
@@ -228,7 +228,7 @@ internal sealed class OperationFactory
         _json.WriteEndObject();
     }
 
-    private (Schema? Schema, object? Value) TimeOf(SinkRecord record, IReadOnlyList<(string Name, Schema? Schema, object? Value)> members)
+    private (Schema? Schema, object? Value) FindTimestamp(SinkRecord record, IReadOnlyList<(string Name, Schema? Schema, object? Value)> members)
     {
         foreach (var field in _timestampFields)
         {

@@ -9,7 +9,7 @@ internal sealed class Targets
     /// <summary>
     /// Characters that no index name may contain. In a request, some of them select several indices, so a mapping could reach unrelated ones.
     /// </summary>
-    private const string NotInNames = "\\/*?\"<>| ,#:";
+    private const string ForbiddenCharacters = "\\/*?\"<>| ,#:";
 
     private readonly IReadOnlyDictionary<string, string> _existing;
     private readonly string? _streamPrefix;
@@ -18,7 +18,7 @@ internal sealed class Targets
     /// <exception cref="ConfigException">The mapping of topics to existing resources is invalid.</exception>
     public Targets(ConfigValues config)
     {
-        _existing = MapOf(config);
+        _existing = ParseResourceMap(config);
         var usage = config.GetString(SinkKeys.ResourceUsage);
         var type = config.GetString(SinkKeys.StreamType);
         AreMade = usage.Equals(SinkKeys.Disabled, StringComparison.OrdinalIgnoreCase);
@@ -47,7 +47,7 @@ internal sealed class Targets
     public bool AreStreams { get; }
 
     /// <exception cref="ConfigException">An entry is malformed, or a name appears twice.</exception>
-    public static IReadOnlyDictionary<string, string> MapOf(ConfigValues config)
+    public static IReadOnlyDictionary<string, string> ParseResourceMap(ConfigValues config)
     {
         var entries = config.GetList(SinkKeys.ResourceMap);
         if (entries.Count > config.GetInt(SinkKeys.MaxResources))
@@ -77,7 +77,7 @@ internal sealed class Targets
     /// <param name="topic">May contain any string, because a transform can take it from the record.</param>
     /// <exception cref="ConnectException">The settings map topics to existing resources, but not this topic.</exception>
     /// <exception cref="DataException">No index can have this name.</exception>
-    public string Of(string topic)
+    public string GetTargetName(string topic)
     {
         if (!AreMade)
         {
@@ -85,7 +85,7 @@ internal sealed class Targets
         }
 
         var name = topic.ToLowerInvariant();
-        if (name.AsSpan().ContainsAny(NotInNames))
+        if (name.AsSpan().ContainsAny(ForbiddenCharacters))
         {
             throw new DataException($"No index can have the name '{name}'.");
         }

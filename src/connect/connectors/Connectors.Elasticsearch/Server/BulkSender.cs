@@ -34,7 +34,7 @@ internal sealed class BulkSender(SearchServer server)
     {
         for (var isFirst = true; operations.Count > 0; isFirst = false)
         {
-            var response = await server.SendAsync(HttpMethod.Post, Path, Join(operations), retries, cancellation);
+            var response = await server.SendAsync(HttpMethod.Post, Path, BuildRequestBody(operations), retries, cancellation);
 
             // After the first request, some operations are done.
             if (response.Status == HttpStatusCode.RequestEntityTooLarge && isFirst)
@@ -47,7 +47,7 @@ internal sealed class BulkSender(SearchServer server)
                 throw new ConnectException($"{server.Name} refuses a request: {response.Reason}");
             }
 
-            (operations, var reason) = Sort(operations, response.Body, errors);
+            (operations, var reason) = ClassifyResults(operations, response.Body, errors);
             if (operations.Count > 0)
             {
                 await retries.PauseAsync(
@@ -56,7 +56,7 @@ internal sealed class BulkSender(SearchServer server)
         }
     }
 
-    private static byte[] Join(IReadOnlyList<Operation> operations)
+    private static byte[] BuildRequestBody(IReadOnlyList<Operation> operations)
     {
         var body = new byte[operations.Sum(operation => operation.Lines.Length)];
         var position = 0;
@@ -70,7 +70,7 @@ internal sealed class BulkSender(SearchServer server)
     }
 
     /// <returns>The operations to repeat, and why.</returns>
-    private (IReadOnlyList<Operation> Again, string Reason) Sort(IReadOnlyList<Operation> operations, byte[] body, List<RejectedRecord> errors)
+    private (IReadOnlyList<Operation> Again, string Reason) ClassifyResults(IReadOnlyList<Operation> operations, byte[] body, List<RejectedRecord> errors)
     {
         using var response = ParseResponse(body);
         if (!response.RootElement.GetProperty("errors").GetBoolean())

@@ -11,37 +11,37 @@ internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigV
 
     private readonly bool _ignoresSchemas = config.GetBoolean(SinkKeys.IgnoreSchema);
     private readonly HashSet<string> _schemalessTopics = [.. config.GetList(SinkKeys.IgnoreSchemaTopics)];
-    private readonly HashSet<string> _present = [];
-    private readonly HashSet<(string Target, Schema Schema)> _mapped = [];
+    private readonly HashSet<string> _existingTargets = [];
+    private readonly HashSet<(string Target, Schema Schema)> _mappedSchemas = [];
 
     /// <exception cref="ConnectException">The server refuses it.</exception>
     public async ValueTask PrepareAsync(string target, SinkRecord record, CancellationToken cancellation)
     {
-        if (!_present.Contains(target))
+        if (!_existingTargets.Contains(target))
         {
             var response = await SendAsync(HttpMethod.Head, Uri.EscapeDataString(target), null, cancellation);
             if (response.Status == HttpStatusCode.NotFound)
             {
-                await CreateAsync(target, cancellation);
+                await CreateTargetAsync(target, cancellation);
             }
 
-            _present.Add(target);
+            _existingTargets.Add(target);
         }
 
         // Without a schema, the server infers the mapping from the first documents.
         if (record.ValueSchema is { Type: SchemaType.Struct } schema
             && !IsSchemaIgnored(record)
-            && !_mapped.Contains((target, schema)))
+            && !_mappedSchemas.Contains((target, schema)))
         {
-            await MapAsync(target, schema, cancellation);
-            _mapped.Add((target, schema));
+            await UpdateMappingAsync(target, schema, cancellation);
+            _mappedSchemas.Add((target, schema));
         }
     }
 
     private bool IsSchemaIgnored(SinkRecord record) =>
         _ignoresSchemas || _schemalessTopics.Contains(record.Topic) || _schemalessTopics.Contains(record.Origin.Topic);
 
-    private async Task CreateAsync(string target, CancellationToken cancellation)
+    private async Task CreateTargetAsync(string target, CancellationToken cancellation)
     {
         if (!targets.AreMade)
         {
@@ -72,7 +72,7 @@ internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigV
         }
     }
 
-    private async Task MapAsync(string target, Schema schema, CancellationToken cancellation)
+    private async Task UpdateMappingAsync(string target, Schema schema, CancellationToken cancellation)
     {
         var path = $"{Uri.EscapeDataString(target)}/_mapping";
         var compactsMaps = config.GetBoolean(SinkKeys.CompactMaps);

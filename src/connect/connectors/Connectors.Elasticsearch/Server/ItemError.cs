@@ -12,7 +12,7 @@ internal sealed partial record ItemError(string Type, string Reason)
     /// Words by which an <c>illegal_argument_exception</c> is known to be about its document. The engines also use that type for a missing pipeline,
     /// an alias without a write index, and more.
     /// </summary>
-    private static readonly string[] OfDocuments =
+    private static readonly string[] DocumentErrorPhrases =
     [
         "mapper [", "can't merge", "immense term", "limit of total fields", "limit of mapping depth", "field name", "object field", "docvaluesfield",
         "failed to parse", "cannot parse", "timestamp field", "document timestamp", "if _id is specified",
@@ -30,23 +30,23 @@ internal sealed partial record ItemError(string Type, string Reason)
         // A wrong template has this type too, when the server creates the index.
         "mapper_parsing_exception" => !Reason.StartsWith("failed to parse mapping", StringComparison.OrdinalIgnoreCase),
         "document_parsing_exception" or "strict_dynamic_mapping_exception" or "action_request_validation_exception" => true,
-        "illegal_argument_exception" => IsFromProcessor || OfDocuments.Any(words => Reason.Contains(words, StringComparison.OrdinalIgnoreCase)),
+        "illegal_argument_exception" => IsFromProcessor || DocumentErrorPhrases.Any(words => Reason.Contains(words, StringComparison.OrdinalIgnoreCase)),
         _ => false,
     };
 
     public static ItemError Read(JsonElement error)
     {
-        var reason = TextOf(error, "reason");
+        var reason = GetStringOrEmpty(error, "reason");
         // The reason why a value is wrong is in the nested cause.
         if (error.TryGetProperty("caused_by", out var cause) && cause.ValueKind == JsonValueKind.Object)
         {
-            reason = $"{reason}: {TextOf(cause, "reason")}";
+            reason = $"{reason}: {GetStringOrEmpty(cause, "reason")}";
         }
 
         var isFromProcessor = error.TryGetProperty("header", out var header)
             && header.ValueKind == JsonValueKind.Object
-            && TextOf(header, "processor_type") is not ("" or "pipeline");
-        return new ItemError(TextOf(error, "type"), reason) { IsFromProcessor = isFromProcessor };
+            && GetStringOrEmpty(header, "processor_type") is not ("" or "pipeline");
+        return new ItemError(GetStringOrEmpty(error, "type"), reason) { IsFromProcessor = isFromProcessor };
     }
 
     /// <returns>The document's version, if the record's offset conflicts with it because the partition lacks a fork; else null.</returns>
@@ -58,22 +58,22 @@ internal sealed partial record ItemError(string Type, string Reason)
         }
 
         var match = Versions().Match(Reason);
-        if (!match.Success || NumberOf(match.Groups["given"]) != record.Origin.Offset)
+        if (!match.Success || ParseVersion(match.Groups["given"]) != record.Origin.Offset)
         {
             return null;
         }
 
-        var currentVersion = NumberOf(match.Groups["current"]);
+        var currentVersion = ParseVersion(match.Groups["current"]);
         return record.History.LacksForkOf(currentVersion) ? currentVersion : null;
     }
 
     public override string ToString() => $"{Type}: {Reason}";
 
-    private static long NumberOf(Group digits) => long.Parse(digits.ValueSpan, CultureInfo.InvariantCulture);
+    private static long ParseVersion(Group digits) => long.Parse(digits.ValueSpan, CultureInfo.InvariantCulture);
 
     [GeneratedRegex(@"current version \[(?<current>[0-9]{1,18})\][^\[]*\[(?<given>[0-9]{1,18})\]$")]
     private static partial Regex Versions();
 
-    private static string TextOf(JsonElement error, string name) =>
+    private static string GetStringOrEmpty(JsonElement error, string name) =>
         error.TryGetProperty(name, out var text) && text.ValueKind == JsonValueKind.String ? text.GetString()! : "";
 }

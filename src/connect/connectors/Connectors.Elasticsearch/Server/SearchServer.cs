@@ -35,7 +35,7 @@ internal sealed class SearchServer : IDisposable
     /// <exception cref="ConfigException">The certificates cannot be read.</exception>
     public SearchServer(ConfigValues config)
     {
-        _urls = [.. config.GetList(SinkKeys.Urls).Select(url => SinkKeys.AddressOf(url)!)];
+        _urls = [.. config.GetList(SinkKeys.Urls).Select(url => SinkKeys.ParseAddress(url)!)];
         _current = Random.Shared.Next(_urls.Length);
         _compresses = config.GetBoolean(SinkKeys.Compression);
         _retries = config.GetInt(SinkKeys.Retries);

@@ -32,35 +32,35 @@ internal sealed class AvroFileFormat(bool isTolerant) : FileFormat
         private AvroContainer? _container;
         private IAvroReader _values = null!;
         private ReadOnlyMemory<byte> _block;
-        private long _number;
+        private long _recordNumber;
         private long _lastOfBlock;
-        private long _readBefore;
+        private long _recordsToSkip;
 
-        public override void Skip(long count) => _readBefore = count;
+        public override void Skip(long count) => _recordsToSkip = count;
 
         public override bool TryRead(out FileRecord record)
         {
-            while (_number < _lastOfBlock || NextBlock())
+            while (_recordNumber < _lastOfBlock || TryReadNextBlock())
             {
                 try
                 {
                     var value = _values.Read(_block.Span, out var length);
                     _block = _block[length..];
-                    if (_number + 1 == _lastOfBlock && !_block.IsEmpty)
+                    if (_recordNumber + 1 == _lastOfBlock && !_block.IsEmpty)
                     {
                         throw new DataException($"{_block.Length} bytes follow the last value of its block.");
                     }
 
-                    _number++;
-                    if (_number > _readBefore)
+                    _recordNumber++;
+                    if (_recordNumber > _recordsToSkip)
                     {
-                        record = new FileRecord(_number, length, _values.Schema, value);
+                        record = new FileRecord(_recordNumber, length, _values.Schema, value);
                         return true;
                     }
                 }
                 catch (DataException e)
                 {
-                    LeaveBlock(e);
+                    RejectRestOfBlock(e);
                 }
             }
 
@@ -72,7 +72,7 @@ internal sealed class AvroFileFormat(bool isTolerant) : FileFormat
         public override void Dispose() => _content.Dispose();
 
         /// <summary>Moves to the next block that has values.</summary>
-        private bool NextBlock()
+        private bool TryReadNextBlock()
         {
             if (file.Found.Length == 0)
             {
@@ -80,7 +80,7 @@ internal sealed class AvroFileFormat(bool isTolerant) : FileFormat
             }
 
             _container ??= ReadHeader();
-            while (_number == _lastOfBlock && _container.ReadBlock() is { } block)
+            while (_recordNumber == _lastOfBlock && _container.ReadBlock() is { } block)
             {
                 var (count, packed) = block;
                 _lastOfBlock += count;
@@ -100,11 +100,11 @@ internal sealed class AvroFileFormat(bool isTolerant) : FileFormat
                         _lastOfBlock++;
                     }
 
-                    LeaveBlock(e);
+                    RejectRestOfBlock(e);
                 }
             }
 
-            return _number < _lastOfBlock;
+            return _recordNumber < _lastOfBlock;
         }
 
         private AvroContainer ReadHeader()
@@ -122,13 +122,13 @@ internal sealed class AvroFileFormat(bool isTolerant) : FileFormat
         }
 
         /// <summary>Counts the rest of the block as bad records. Values have no lengths, so none can be found behind a bad one.</summary>
-        private void LeaveBlock(DataException cause)
+        private void RejectRestOfBlock(DataException cause)
         {
-            var error = new DataException($"{file.Name}, record {_number + 1}: {cause.Message}", cause);
-            while (_number < _lastOfBlock)
+            var error = new DataException($"{file.Name}, record {_recordNumber + 1}: {cause.Message}", cause);
+            while (_recordNumber < _lastOfBlock)
             {
-                _number++;
-                badRecords.Add(error, _number);
+                _recordNumber++;
+                badRecords.Add(error, _recordNumber);
             }
         }
     }

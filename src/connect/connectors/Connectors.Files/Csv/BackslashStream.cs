@@ -26,7 +26,7 @@ internal sealed class BackslashStream(Stream inner, byte escape, byte quote) : F
             // An escape has two bytes, so both must be in the buffer.
             if (_end - _start < 2)
             {
-                Fill();
+                RefillBuffer();
             }
 
             if (_start == _end)
@@ -53,7 +53,7 @@ internal sealed class BackslashStream(Stream inner, byte escape, byte quote) : F
 
     private bool IsNextByteEscapable() => _start < _end && (_input[_start] == quote || _input[_start] == escape);
 
-    private void Fill()
+    private void RefillBuffer()
     {
         _input.AsSpan(_start, _end - _start).CopyTo(_input);
         _end -= _start;

@@ -26,7 +26,7 @@ internal sealed class CellReader(DateNotations dates)
 
     /// <param name="type">How the column's cells are spelled.</param>
     /// <exception cref="DataException">No cell can have a value of this type.</exception>
-    public TryRead Of(Field field, CellType type)
+    public TryRead CreateParser(Field field, CellType type)
     {
         var schema = field.Schema;
         var sign = type.Point;
@@ -35,16 +35,16 @@ internal sealed class CellReader(DateNotations dates)
             (LogicalTypes.Date, _) => ReadDate,
             (LogicalTypes.Timestamp, _) => ReadTimestamp,
             (LogicalTypes.Time, _) => ReadTime,
-            (LogicalTypes.Decimal, _) => DecimalOf(sign, LogicalTypes.ScaleOf(schema)),
+            (LogicalTypes.Decimal, _) => CreateDecimalParser(sign, LogicalTypes.ScaleOf(schema)),
             (_, SchemaType.String) when type.Spelling is not null => ReadDateAsIsoText,
             (_, SchemaType.String) => ReadText,
             (_, SchemaType.Boolean) => ReadBoolean,
-            (_, SchemaType.Int8) => WholeOf(sign, sbyte.MinValue, sbyte.MaxValue, number => (sbyte)number),
-            (_, SchemaType.Int16) => WholeOf(sign, short.MinValue, short.MaxValue, number => (short)number),
-            (_, SchemaType.Int32) => WholeOf(sign, int.MinValue, int.MaxValue, number => (int)number),
-            (_, SchemaType.Int64) => WholeOf(sign, long.MinValue, long.MaxValue, number => number),
-            (_, SchemaType.Float32) => NumberOf(sign, number => float.IsFinite((float)number) ? (float)number : null),
-            (_, SchemaType.Float64) => NumberOf(sign, number => number),
+            (_, SchemaType.Int8) => CreateIntegerParser(sign, sbyte.MinValue, sbyte.MaxValue, number => (sbyte)number),
+            (_, SchemaType.Int16) => CreateIntegerParser(sign, short.MinValue, short.MaxValue, number => (short)number),
+            (_, SchemaType.Int32) => CreateIntegerParser(sign, int.MinValue, int.MaxValue, number => (int)number),
+            (_, SchemaType.Int64) => CreateIntegerParser(sign, long.MinValue, long.MaxValue, number => number),
+            (_, SchemaType.Float32) => CreateFloatParser(sign, number => float.IsFinite((float)number) ? (float)number : null),
+            (_, SchemaType.Float64) => CreateFloatParser(sign, number => number),
             _ => throw new DataException($"The field '{field.Name}' is {schema}, and no cell can have such a value."),
         };
 
@@ -85,7 +85,7 @@ internal sealed class CellReader(DateNotations dates)
             return dates.ExplainFailure(cell);
         }
 
-        var mayHaveDecimalSign = cell.ContainsAny(".,"u8) && NumberNotation.ShapesOf(cell) != 0;
+        var mayHaveDecimalSign = cell.ContainsAny(".,"u8) && NumberNotation.GetShapes(cell) != 0;
         var ending = mayHaveDecimalSign ? $", and {CsvConfig.Point} about the decimal sign." : ".";
         return $"which is no {TypeNames.Of(schema)}. {SchemaConfig.Value} decides about types{ending}";
     }
@@ -100,7 +100,7 @@ internal sealed class CellReader(DateNotations dates)
         if (cells.Usual == cells.Numbers)
         {
             kind = "number";
-            isOfKind = NumberNotation.ShapesOf(NumberNotation.WithPlainMinus(text)) != 0;
+            isOfKind = NumberNotation.GetShapes(NumberNotation.NormalizeMinus(text)) != 0;
         }
         else if (cells.Usual == cells.Dates)
         {
@@ -139,10 +139,10 @@ internal sealed class CellReader(DateNotations dates)
         return isKnown;
     }
 
-    private static TryRead WholeOf(char sign, long min, long max, Func<long, object> convert) => (ReadOnlySpan<byte> cell, out object? value) =>
+    private static TryRead CreateIntegerParser(char sign, long min, long max, Func<long, object> convert) => (ReadOnlySpan<byte> cell, out object? value) =>
     {
         value = null;
-        if (!TryParseInteger(NumberNotation.WithPlainMinus(cell), sign, out var number))
+        if (!TryParseInteger(NumberNotation.NormalizeMinus(cell), sign, out var number))
         {
             return false;
         }
@@ -170,17 +170,17 @@ internal sealed class CellReader(DateNotations dates)
     }
 
     /// <param name="convert">Returns null for a number beyond the range of the type.</param>
-    private static TryRead NumberOf(char sign, Func<double, object?> convert) => (ReadOnlySpan<byte> cell, out object? value) =>
+    private static TryRead CreateFloatParser(char sign, Func<double, object?> convert) => (ReadOnlySpan<byte> cell, out object? value) =>
     {
-        var isNumber = NumberNotation.TryParse(NumberNotation.WithPlainMinus(cell), sign, out var number);
+        var isNumber = NumberNotation.TryParse(NumberNotation.NormalizeMinus(cell), sign, out var number);
         value = convert(number);
         return isNumber && value is not null;
     };
 
-    private static TryRead DecimalOf(char sign, int scale) => (ReadOnlySpan<byte> cell, out object? value) =>
+    private static TryRead CreateDecimalParser(char sign, int scale) => (ReadOnlySpan<byte> cell, out object? value) =>
     {
         value = null;
-        cell = NumberNotation.WithPlainMinus(cell);
+        cell = NumberNotation.NormalizeMinus(cell);
         Span<byte> normalized = stackalloc byte[MaxNumberLength];
         if (cell.Length > MaxNumberLength || !NumberNotation.TryNormalize(cell, sign, normalized, out var length, out _)
             || !BigDecimal.TryParse(Encoding.ASCII.GetString(normalized[..length]), out var number))

@@ -9,7 +9,7 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
     private const int MaxValueLength = 48;
 
     /// <summary>What databases and statistics programs write for a missing value.</summary>
-    private static readonly byte[][] Marks =
+    private static readonly byte[][] NullMarkers =
         [.. new[] { "NULL", "null", "NA", "N/A", "n/a", "#N/A", "NaN", "nan", @"\N" }.Select(Encoding.ASCII.GetBytes)];
 
     private static readonly SearchValues<byte> Punctuation = SearchValues.Create("-?.*/_ "u8);
@@ -24,7 +24,7 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
     private NumberShapes _fractions;
 
     /// <summary>The date formats that fit all dates of the column, one bit for each.</summary>
-    private ulong _spellings = spellings.All;
+    private ulong _dateFormats = spellings.All;
 
     /// <summary>Which lengths the whole numbers of the column have: bit N is set if one has the length N.</summary>
     private ulong _lengths;
@@ -120,17 +120,17 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
     /// <summary>The decimal sign, if only one fits all numbers.</summary>
     public char? Point => _shapes switch
     {
-        NumberShapes.Point when IsEvidence(Numbers) => '.',
-        NumberShapes.Comma when IsEvidence(Numbers) => ',',
+        NumberShapes.Point when CanInferFormat(Numbers) => '.',
+        NumberShapes.Comma when CanInferFormat(Numbers) => ',',
         _ => null,
     };
 
     /// <summary>Whether the day or the month comes first, if only one order fits all dates.</summary>
-    public DateOrder? Order => spellings.IsUnambiguous(_spellings) ? SpellingOf(null)?.Order : null;
+    public DateOrder? Order => spellings.IsUnambiguous(_dateFormats) ? FindDateFormat(null)?.Order : null;
 
     /// <param name="order">The order that other columns show; null if none does.</param>
     /// <returns>Null if the column has no dates, or if day and month are unclear.</returns>
-    public DateNotation? SpellingOf(DateOrder? order) => IsEvidence(Dates) ? spellings.Choose(_spellings, order) : null;
+    public DateNotation? FindDateFormat(DateOrder? order) => CanInferFormat(Dates) ? spellings.Choose(_dateFormats, order) : null;
 
     /// <param name="point">The decimal sign; null for either.</param>
     public bool HasFractions(char? point)
@@ -147,7 +147,7 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
     public NumberStyle StyleOf(char point) => point == ',' ? _commaStyle : _pointStyle;
 
     /// <summary>Whether a cell is a word for a missing value, such as NULL. In a column of numbers, dates or booleans it is read as null.</summary>
-    public static bool IsMark(ReadOnlySpan<byte> cell)
+    public static bool IsNullMarker(ReadOnlySpan<byte> cell)
     {
         if (cell is [(byte)':'])
         {
@@ -156,7 +156,7 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
 
         if (cell.Length is >= 2 and <= 4 && cell[0] is (byte)'N' or (byte)'n' or (byte)'#' or (byte)'\\')
         {
-            foreach (var mark in Marks)
+            foreach (var mark in NullMarkers)
             {
                 if (cell.SequenceEqual(mark))
                 {
@@ -192,7 +192,7 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
             return;
         }
 
-        if (IsMark(cell))
+        if (IsNullMarker(cell))
         {
             AddWord(ref _mark, cell, line);
             return;
@@ -232,7 +232,7 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
     /// <summary>
     /// Whether enough cells are of one kind to infer their format. Since the second edition of the rules, a few bad cells do not prevent that.
     /// </summary>
-    private bool IsEvidence(Tally tally) => rules == ReadingRules.First ? tally.IsAll : tally is { IsMajority: true, IsUniform: true };
+    private bool CanInferFormat(Tally tally) => rules == ReadingRules.First ? tally.IsAll : tally is { IsMajority: true, IsUniform: true };
 
     /// <param name="word">At most five letters long, so that different spellings have different hashes.</param>
     private void AddWord(ref FormatChoice choice, ReadOnlySpan<byte> word, long line)
@@ -263,8 +263,8 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
 
     private Fit AddNumber(ReadOnlySpan<byte> cell, long line)
     {
-        var number = rules == ReadingRules.First ? cell : NumberNotation.WithPlainMinus(cell);
-        var shapes = NumberNotation.ShapesOf(number);
+        var number = rules == ReadingRules.First ? cell : NumberNotation.NormalizeMinus(cell);
+        var shapes = NumberNotation.GetShapes(number);
         if ((shapes & _shapes) == 0)
         {
             return shapes != 0 || NumberNotation.IsAmount(number) ? Fit.Similar : Fit.No;
@@ -322,7 +322,7 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
 
         if ((_shapes & ~_fractions) != 0)
         {
-            _fractions |= NumberNotation.FractionsOf(number);
+            _fractions |= NumberNotation.GetFractionalShapes(number);
             HasSpaces |= NumberNotation.HasSpaces(number);
             Formatted ??= Example.Of(cell, line);
             if (shapes == (NumberShapes.Point | NumberShapes.Comma) && number.ContainsAny(".,"u8))
@@ -334,13 +334,13 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
 
     private Fit AddDate(ReadOnlySpan<byte> cell, long line)
     {
-        var matching = spellings.Match(_spellings, cell);
+        var matching = spellings.Match(_dateFormats, cell);
         if (matching == 0)
         {
-            return spellings.Match(spellings.All & ~_spellings, cell) != 0 ? Fit.Similar : Fit.No;
+            return spellings.Match(spellings.All & ~_dateFormats, cell) != 0 ? Fit.Similar : Fit.No;
         }
 
-        _spellings = matching;
+        _dateFormats = matching;
         DateStyle.Add(cell, line);
         return Fit.Yes;
     }

@@ -29,7 +29,7 @@ internal static class ColumnMatch
             matches = inOrder;
             if (table.Fillers.Header.Length > 0)
             {
-                doubts.Add($"The header has other names than {SchemaConfig.Value}, so the columns {Names(matches.OfType<CsvColumn>())} "
+                doubts.Add($"The header has other names than {SchemaConfig.Value}, so the columns {FormatNames(matches.OfType<CsvColumn>())} "
                     + "are taken in the order of its fields.");
             }
         }
@@ -45,7 +45,7 @@ internal static class ColumnMatch
         if (missing.Count > 0 && unused.Count > 0)
         {
             doubts.Add($"No column is named {FieldNames.List([.. missing.Select(field => field.Name)])}, so no record has a value there, "
-                + $"and {Names(unused)} is not read. Use the same names in the header and in {SchemaConfig.Value}.");
+                + $"and {FormatNames(unused)} is not read. Use the same names in the header and in {SchemaConfig.Value}.");
         }
 
         return [.. value.Fields.Zip(matches).Where(pair => pair.Second is not null).Select(pair => (pair.First, pair.Second!))];
@@ -57,5 +57,5 @@ internal static class ColumnMatch
         return candidates.Count == 1 ? candidates[0] : null;
     }
 
-    private static string Names(IEnumerable<CsvColumn> columns) => FieldNames.List([.. columns.Select(column => column.Name)]);
+    private static string FormatNames(IEnumerable<CsvColumn> columns) => FieldNames.List([.. columns.Select(column => column.Name)]);
 }

@@ -31,13 +31,13 @@ internal sealed class ColumnTypes(
     // The decimal sign of the file: the user's setting, or else the sign on which all columns of numbers agree. Columns of text are not asked,
     // because '1,2' in them may be a list.
     private readonly char? _point =
-        settings.Point ?? OnlyOne(table.Columns.Where(column => column.Cells.Numbers.IsAll).Union(typed).Select(column => column.Cells.Point));
+        settings.Point ?? FindUnanimousValue(table.Columns.Where(column => column.Cells.Numbers.IsAll).Union(typed).Select(column => column.Cells.Point));
 
     private readonly DateOrder? _order =
-        OnlyOne(table.Columns.Where(column => column.Cells.Dates.IsAll).Union(typed).Select(column => column.Cells.Order));
+        FindUnanimousValue(table.Columns.Where(column => column.Cells.Dates.IsAll).Union(typed).Select(column => column.Cells.Order));
 
     /// <summary>The type of a column that no schema describes. It stays a text unless all of its cells have one other type.</summary>
-    public CellType Of(ColumnGuess cells)
+    public CellType InferType(ColumnGuess cells)
     {
         if (schemas.Types == FieldTypes.None)
         {
@@ -49,7 +49,7 @@ internal sealed class ColumnTypes(
             // Digits that are no number are a code, such as a postal code, and are meant as text.
             if (cells.Usual is { Mismatch: { } misfit } && !misfit.Text.All(char.IsAsciiDigit))
             {
-                return AsText(CellReader.ExplainMismatch(cells, misfit, schemas.Dates));
+                return KeepAsText(CellReader.ExplainMismatch(cells, misfit, schemas.Dates));
             }
 
             return CellType.Text;
@@ -58,10 +58,10 @@ internal sealed class ColumnTypes(
         var type = cells switch
         {
             { Booleans.IsAll: true } => new CellType(CellKind.Boolean),
-            { Numbers.IsAll: true } => OfNumbers(cells),
-            _ => OfDates(cells),
+            { Numbers.IsAll: true } => InferNumberType(cells),
+            _ => InferDateType(cells),
         };
-        if (type.Kind == CellKind.Text || FindLoss(cells, type) is not { } loss)
+        if (type.Kind == CellKind.Text || FindLossWarning(cells, type) is not { } loss)
         {
             return type;
         }
@@ -75,7 +75,7 @@ internal sealed class ColumnTypes(
     {
         if (field.Name is LogicalTypes.Date or LogicalTypes.Timestamp)
         {
-            return OfDates(cells) is { Spelling: not null } dates ? dates : new CellType(CellKind.Date);
+            return InferDateType(cells) is { Spelling: not null } dates ? dates : new CellType(CellKind.Date);
         }
 
         var isWhole = field is { Name: not LogicalTypes.Time, Type: SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32 or SchemaType.Int64 };
@@ -90,12 +90,12 @@ internal sealed class ColumnTypes(
         var prefersComma = rules != ReadingRules.First && table.Dialect.Separator == ';' && typeSuggestsComma;
         var defaultSign = prefersComma ? ',' : '.';
         var sign = cells.Point ?? _point ?? defaultSign;
-        return new CellType(CellKind.Number, sign, Doubt: WarningFor(cells, sign));
+        return new CellType(CellKind.Number, sign, Doubt: FindNumberWarning(cells, sign));
     }
 
-    private static CellType AsText(string reason) => CellType.Text with { Doubt = $"stays as it is written: {reason}." };
+    private static CellType KeepAsText(string reason) => CellType.Text with { Doubt = $"stays as it is written: {reason}." };
 
-    private static T? OnlyOne<T>(IEnumerable<T?> values)
+    private static T? FindUnanimousValue<T>(IEnumerable<T?> values)
         where T : struct
     {
         var found = values.Where(value => value is not null).Distinct().Take(2).ToList();
@@ -106,7 +106,7 @@ internal sealed class ColumnTypes(
     /// Warns if the original texts cannot be restored from the parsed values. The column keeps its type, which earlier
     /// files may have too.
     /// </summary>
-    private string? FindLoss(ColumnGuess cells, CellType type)
+    private string? FindLossWarning(ColumnGuess cells, CellType type)
     {
         var (values, cell) = type.Kind switch
         {
@@ -125,21 +125,21 @@ internal sealed class ColumnTypes(
         return $"is read as {values}, which do not keep how {lost} is written. To keep the texts, declare it as STRING in {SchemaConfig.Value}.";
     }
 
-    private CellType OfNumbers(ColumnGuess cells)
+    private CellType InferNumberType(ColumnGuess cells)
     {
         if (cells.IsWhole)
         {
-            return new CellType(CellKind.Whole, Doubt: WarningFor(cells, '.'));
+            return new CellType(CellKind.Whole, Doubt: FindNumberWarning(cells, '.'));
         }
 
         if (rules != ReadingRules.First && cells.Rounded is { } rounded)
         {
-            return AsText($"{rounded} may be a code that a spreadsheet has rounded. Restore its digits, or set the type in {SchemaConfig.Value}");
+            return KeepAsText($"{rounded} may be a code that a spreadsheet has rounded. Restore its digits, or set the type in {SchemaConfig.Value}");
         }
 
         if (rules >= ReadingRules.Third && cells.Code is { } code)
         {
-            return AsText($"{code} is more likely a code than a power of ten. {SchemaConfig.Value} decides");
+            return KeepAsText($"{code} is more likely a code than a power of ten. {SchemaConfig.Value} decides");
         }
 
         char? defaultSign = table.Dialect.Separator == ',' ? '.' : null;
@@ -148,20 +148,20 @@ internal sealed class ColumnTypes(
         if (cells.HasSpaces && !hasFractions)
         {
             // Digits in groups stay text, because company, account and telephone numbers are written that way too.
-            return AsText($"groups of digits such as {cells.Formatted} may be codes or whole numbers. {SchemaConfig.Value} decides");
+            return KeepAsText($"groups of digits such as {cells.Formatted} may be codes or whole numbers. {SchemaConfig.Value} decides");
         }
 
         if (sign is null)
         {
-            return AsText($"no cell shows whether the decimal sign is a point or a comma, for {cells.Ambiguous ?? cells.Formatted}. "
+            return KeepAsText($"no cell shows whether the decimal sign is a point or a comma, for {cells.Ambiguous ?? cells.Formatted}. "
                 + $"{CsvConfig.Point} decides");
         }
 
         var kind = hasFractions ? CellKind.Number : CellKind.Whole;
-        return new CellType(kind, sign.Value, Doubt: WarningFor(cells, sign.Value));
+        return new CellType(kind, sign.Value, Doubt: FindNumberWarning(cells, sign.Value));
     }
 
-    private string? WarningFor(ColumnGuess cells, char sign)
+    private string? FindNumberWarning(ColumnGuess cells, char sign)
     {
         if (cells.Ambiguous is { } number && (cells.Point ?? _point) is null)
         {
@@ -178,11 +178,11 @@ internal sealed class ColumnTypes(
         return null;
     }
 
-    private CellType OfDates(ColumnGuess cells)
+    private CellType InferDateType(ColumnGuess cells)
     {
-        if (cells.SpellingOf(_order) is not { } spelling)
+        if (cells.FindDateFormat(_order) is not { } spelling)
         {
-            return AsText($"day and month are unclear in {cells.First}. {SchemaConfig.DateFormats} decides, such as dd/MM/yyyy");
+            return KeepAsText($"day and month are unclear in {cells.First}. {SchemaConfig.DateFormats} decides, such as dd/MM/yyyy");
         }
 
         string? warning = null;

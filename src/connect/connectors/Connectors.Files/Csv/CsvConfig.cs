@@ -118,7 +118,7 @@ internal static class CsvConfig
     ];
 
     /// <returns>Null if the text is neither a character nor the code of an ASCII character.</returns>
-    public static char? CharacterOf(string text) => text switch
+    public static char? ParseCharacter(string text) => text switch
     {
         @"\t" or "TAB" or "tab" => '\t',
         [var character] when !char.IsAsciiDigit(character) => character,
@@ -130,13 +130,13 @@ internal static class CsvConfig
         Encodings.Find((string)value) is null ? "There is no such character set" : null;
 
     private static string? FindDecimalSignProblem(object value) =>
-        CharacterOf((string)value) is '.' or ',' ? null : "It must be a point or a comma";
+        ParseCharacter((string)value) is '.' or ',' ? null : "It must be a point or a comma";
 
     private static string? FindCharacterProblem(object value) =>
-        CharacterOf((string)value) is null ? NoAscii : null;
+        ParseCharacter((string)value) is null ? NoAscii : null;
 
     /// <summary>Separators and quotes must be ASCII, because the CSV parser compares single bytes.</summary>
-    private static string? FindAsciiProblem(object value) => CharacterOf((string)value) is < (char)128 ? null : NoAscii;
+    private static string? FindAsciiProblem(object value) => ParseCharacter((string)value) is < (char)128 ? null : NoAscii;
 
     private static string? MustBeFalse(object value) => value is true ? "This is not supported" : null;
 }

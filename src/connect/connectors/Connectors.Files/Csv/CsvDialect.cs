@@ -34,7 +34,7 @@ internal sealed record CsvDialect(
                 SkipLines(text);
             }
 
-            return CsvReader.Create(Translate(text), Options(malformed));
+            return CsvReader.Create(Translate(text), CreateReaderOptions(malformed));
         }
         catch
         {
@@ -54,7 +54,7 @@ internal sealed record CsvDialect(
         return HasStrictQuotes ? new StrictQuotesStream(text, (byte)Separator, (byte)Quote, HasLineBreaks) : text;
     }
 
-    public CsvReaderOptions Options(Action<CsvMalformedRecord>? malformed = null) => new()
+    public CsvReaderOptions CreateReaderOptions(Action<CsvMalformedRecord>? malformed = null) => new()
     {
         HasHeader = false,
         Separator = Separator,

@@ -12,7 +12,7 @@ internal sealed class CsvFormat(CsvSettings settings, SchemaSettings schemas, bo
     public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation)
     {
         var table = new CsvExaminer(file, settings, schemas).Examine(cancellation);
-        var layout = CsvLayout.Of(file, table, settings, schemas);
+        var layout = CsvLayout.Create(file, table, settings, schemas);
         var warnings = layout.Warnings.Count > 0 ? string.Join(' ', layout.Warnings) : null;
         notes.Report(file.Name, warnings);
         var mayHaveBadRows = table.Problem is not null || schemas.Value is not null || layout.Clock is not null;

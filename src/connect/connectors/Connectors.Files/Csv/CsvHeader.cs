@@ -29,7 +29,7 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
 
         if (rules != ReadingRules.First && settings is { HasHeader: not false, SkippedLines: null })
         {
-            first = Reconsider(sample, first, guess, settings.HasHeader == true);
+            first = CorrectTitleCount(sample, first, guess, settings.HasHeader == true);
         }
 
         var storedFirst = -1;
@@ -47,7 +47,7 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
         }
 
         var warnings = new List<string>();
-        if (sample.Starts.Take(first).Where((_, at) => Filled(rows[at]) > 0).FirstOrDefault() is { } title)
+        if (sample.Starts.Take(first).Where((_, at) => CountFilledCells(rows[at]) > 0).FirstOrDefault() is { } title)
         {
             var lines = sample.Starts[first].Line - 1;
             var subject = lines == 1 ? "Line 1 is" : $"Lines 1 to {lines} are";
@@ -55,7 +55,7 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
                 + $"as with {CsvConfig.SkippedLines}={lines}.");
         }
 
-        var (hasHeader, isSure) = settings.HasHeader is { } given ? (given, true) : guess.Of(rows, first);
+        var (hasHeader, isSure) = settings.HasHeader is { } given ? (given, true) : guess.ClassifyRow(rows, first);
         if (settings.HasHeader is null && first == storedFirst && hasHeader != begun!.HasNames)
         {
             hasHeader = begun.HasNames;
@@ -81,7 +81,7 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
     private static List<string> ReadColumnNames(CsvSample sample, int headerRow, ReadingRules rules, List<string> warnings)
     {
         var names = sample.Rows[headerRow].Select(name => Spaces().Replace(name, " ")).ToList();
-        var dataRows = sample.Rows.Skip(headerRow + 1).Where(row => Filled(row) > 0).ToList();
+        var dataRows = sample.Rows.Skip(headerRow + 1).Where(row => CountFilledCells(row) > 0).ToList();
         var lacksOneName = names.Count == sample.Width - 1
             && dataRows.Any(row => row.Length == sample.Width && row[^1].Length > 0);
         if (lacksOneName && (rules == ReadingRules.First || HaveRowNames(sample, dataRows)))
@@ -103,21 +103,21 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
     private static int CountTitles(CsvSample sample, CsvSettings settings)
     {
         var rows = sample.Rows;
-        var filled = rows.Where(row => row.Length == sample.Width).Select(Filled).Where(count => count > 0).Order().ToList();
+        var filled = rows.Where(row => row.Length == sample.Width).Select(CountFilledCells).Where(count => count > 0).Order().ToList();
         var median = filled.Count == 0 ? 0 : filled[filled.Count / 2];
-        var titles = rows.Take(MaxTitles).TakeWhile(row => Filled(row) == 0 || IsTitle(row)).Count();
+        var titles = rows.Take(MaxTitles).TakeWhile(row => CountFilledCells(row) == 0 || IsTitle(row)).Count();
         return titles == MaxTitles ? 0 : titles;
 
-        bool IsTitle(string[] row) => settings.SkippedLines is null && median >= 2 && Filled(row) * 2 <= median;
+        bool IsTitle(string[] row) => settings.SkippedLines is null && median >= 2 && CountFilledCells(row) * 2 <= median;
     }
 
     /// <summary>Corrects the result of <see cref="CountTitles"/>, which only counts filled cells, by looking at what the cells contain.</summary>
     /// <param name="isHeaderGiven">Whether the user has said that the first row has names.</param>
-    private static int Reconsider(CsvSample sample, int first, HeaderGuess guess, bool isHeaderGiven)
+    private static int CorrectTitleCount(CsvSample sample, int first, HeaderGuess guess, bool isHeaderGiven)
     {
         var rows = sample.Rows;
         var wider = Enumerable.Range(first, Math.Min(MaxWideTitles + 1, rows.Count - first))
-            .FirstOrDefault(at => Filled(rows[at]) > Filled(rows[first]), -1);
+            .FirstOrDefault(at => CountFilledCells(rows[at]) > CountFilledCells(rows[first]), -1);
         if (wider >= 0 && IsWideTitle(sample, first, wider, guess, isHeaderGiven))
         {
             return wider;
@@ -142,13 +142,13 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
             return false;
         }
 
-        var (isHeader, isSure) = guess.Of(rows, wider);
+        var (isHeader, isSure) = guess.ClassifyRow(rows, wider);
         if (isSure)
         {
             return isHeader;
         }
 
-        var followsEmptyRow = Filled(rows[wider - 1]) == 0;
+        var followsEmptyRow = CountFilledCells(rows[wider - 1]) == 0;
         return followsEmptyRow || guess.IsDateline(firstRow);
 
         // The first row may be a header that leaves a column without a name. Like a title, it then has fewer filled cells than the rows below.
@@ -159,7 +159,7 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
                 return false;
             }
 
-            return isHeaderGiven || (firstRow.Length == sample.Width && guess.Of(rows, first).IsHeader);
+            return isHeaderGiven || (firstRow.Length == sample.Width && guess.ClassifyRow(rows, first).IsHeader);
         }
     }
 
@@ -176,20 +176,20 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
 
         var rows = sample.Rows;
         var title = rows[first - 1];
-        var isFullRow = title.Length > 1 && Filled(title) == title.Length;
+        var isFullRow = title.Length > 1 && CountFilledCells(title) == title.Length;
         if (!isFullRow || guess.IsDateline(title) || guess.LacksFields(title))
         {
             return false;
         }
 
-        var rowBelow = guess.Of(rows, first);
+        var rowBelow = guess.ClassifyRow(rows, first);
         if (!rowBelow.IsHeader)
         {
             return true;
         }
 
         return !rowBelow.IsUnambiguous
-            && guess.Of(rows, first - 1) is { IsHeader: true, IsUnambiguous: true }
+            && guess.ClassifyRow(rows, first - 1) is { IsHeader: true, IsUnambiguous: true }
             && !HeaderGuess.HasYears(rows[first]);
     }
 
@@ -202,7 +202,7 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
         && rows.All(row => row.Length == sample.Width)
         && rows.DistinctBy(row => row[0]).Count() == rows.Count;
 
-    private static int Filled(string[] row) => row.Count(cell => cell.Length > 0);
+    private static int CountFilledCells(string[] row) => row.Count(cell => cell.Length > 0);
 
     [GeneratedRegex(@"\s+")]
     private static partial Regex Spaces();

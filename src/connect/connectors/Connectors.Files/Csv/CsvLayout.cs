@@ -12,7 +12,7 @@ internal sealed record CsvLayout(
     private const int MaxWarnings = 10;
 
     /// <exception cref="DataException">The file lacks a required column, or a field has a type that no cell can have.</exception>
-    public static CsvLayout Of(OpenedFile file, CsvTable table, CsvSettings settings, SchemaSettings schemas)
+    public static CsvLayout Create(OpenedFile file, CsvTable table, CsvSettings settings, SchemaSettings schemas)
     {
         var warnings = table.Warnings.ToList();
         var pairs = schemas.Value is { } given ? ColumnMatch.Find(file, table, given, settings.IsCaseSensitive, warnings) : null;
@@ -38,17 +38,17 @@ internal sealed record CsvLayout(
 
         var value = schemas.Value ?? Schema.OfStruct(schemas.ValueName, [.. fields.Select(entry => entry.Field)]);
         var cells = fields.Select(entry => CreateCell(entry.Field, entry.Column, entry.Type));
-        return new CsvLayout(table, value, schemas.KeyOf(value), [.. cells], reader, RecordClock.Of(schemas, value), warnings);
+        return new CsvLayout(table, value, schemas.ResolveKeySchema(value), [.. cells], reader, RecordClock.Create(schemas, value), warnings);
 
         Cell CreateCell(Field field, CsvColumn column, CellType type)
         {
             var isText = field.Schema.Type == SchemaType.String && type.Kind == CellKind.Text;
-            return new Cell(column.Index, field, isText, reader.Of(field, type));
+            return new Cell(column.Index, field, isText, reader.CreateParser(field, type));
         }
 
         (Field, CsvColumn, CellType) InferField(CsvColumn column)
         {
-            var type = types.Of(column.Cells);
+            var type = types.InferType(column.Cells);
             return (new Field(column.Name, CellReader.SchemaOf(type, schemas.Types)), column, type);
         }
     }

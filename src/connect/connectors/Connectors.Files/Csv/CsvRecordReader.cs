@@ -12,9 +12,9 @@ internal sealed class CsvRecordReader : RecordReader
     private readonly CsvTable _table;
     private readonly BadRecords _badRecords;
     private readonly CsvReader _reader;
-    private CsvMalformedReason? _wrong;
+    private CsvMalformedReason? _malformedReason;
     private long _row;
-    private long _readBefore;
+    private long _recordsToSkip;
 
     public CsvRecordReader(OpenedFile file, CsvLayout layout, CsvSettings settings, FileNotes notes, bool isTolerant)
     {
@@ -23,28 +23,28 @@ internal sealed class CsvRecordReader : RecordReader
         _settings = settings;
         _table = layout.Table;
         _badRecords = new BadRecords(file, notes, isTolerant, layout.Warnings);
-        _reader = _table.Dialect.Open(file, found => _wrong = found.Reason);
+        _reader = _table.Dialect.Open(file, found => _malformedReason = found.Reason);
     }
 
-    public override void Skip(long count) => _readBefore = count;
+    public override void Skip(long count) => _recordsToSkip = count;
 
     public override bool TryRead(out FileRecord record)
     {
-        while (_row < _table.EndRow && Read())
+        while (_row < _table.EndRow && TryReadRow())
         {
             _row++;
             var number = _row - _table.Uncounted;
-            var malformedReason = _wrong;
-            _wrong = null;
-            var isSkipped = number <= _readBefore;
+            var malformedReason = _malformedReason;
+            _malformedReason = null;
+            var isSkipped = number <= _recordsToSkip;
             var needsCheck = !isSkipped || _badRecords.ChecksSkipped;
             if (!needsCheck || _row <= _table.FirstRow)
             {
                 continue;
             }
 
-            var last = CsvRows.LastFilled(_reader);
-            if (last < 0 || _table.Fillers.IsHeader(_reader) || _table.Fillers.IsRule(_reader, _row - 1))
+            var last = CsvRows.FindLastFilledCell(_reader);
+            if (last < 0 || _table.Fillers.IsHeader(_reader) || _table.Fillers.IsDashLine(_reader, _row - 1))
             {
                 continue;
             }
@@ -53,15 +53,15 @@ internal sealed class CsvRecordReader : RecordReader
             {
                 if (malformedReason is { } reason && CsvRows.FindQuoteProblem(reason) is { } sentence)
                 {
-                    throw Bad(sentence);
+                    throw CreateRowError(sentence);
                 }
 
                 if (last >= _table.Width)
                 {
-                    throw Bad(CsvRows.TooLong(_reader, _table.Width));
+                    throw CreateRowError(CsvRows.DescribeExtraCells(_reader, _table.Width));
                 }
 
-                record = Make(number);
+                record = CreateRecord(number);
                 if (!isSkipped)
                 {
                     return true;
@@ -80,7 +80,7 @@ internal sealed class CsvRecordReader : RecordReader
 
     public override void Dispose() => _reader.Dispose();
 
-    private bool Read()
+    private bool TryReadRow()
     {
         try
         {
@@ -88,43 +88,43 @@ internal sealed class CsvRecordReader : RecordReader
         }
         catch (CsvFormatException e)
         {
-            throw Bad(e.Message);
+            throw CreateRowError(e.Message);
         }
     }
 
-    private DataException Bad(string sentence) => new(CsvRows.At(_file, _table.Dialect, _reader, sentence));
+    private DataException CreateRowError(string sentence) => new(CsvRows.PrefixWithPosition(_file, _table.Dialect, _reader, sentence));
 
-    private FileRecord Make(long number)
+    private FileRecord CreateRecord(long number)
     {
         var value = new Struct(_layout.Value);
         foreach (var cell in _layout.Cells)
         {
             var text = _reader.GetSpan(cell.Index);
-            var isNull = text.IsEmpty ? IsNull(cell) : !cell.IsText && ColumnGuess.IsMark(text);
+            var isNull = text.IsEmpty ? IsEmptyCellNull(cell) : !cell.IsText && ColumnGuess.IsNullMarker(text);
             if (isNull)
             {
                 if (cell.Field.Schema is { IsOptional: false, Default: null })
                 {
-                    throw Bad($"the column '{cell.Field.Name}' is empty, and {SchemaConfig.Value} requires a value.");
+                    throw CreateRowError($"the column '{cell.Field.Name}' is empty, and {SchemaConfig.Value} requires a value.");
                 }
 
                 continue;
             }
 
-            if (!cell.Read(Raw(cell.Index, text), out var parsed))
+            if (!cell.Read(RestoreLiteralQuotes(cell.Index, text), out var parsed))
             {
                 var failure = _layout.Reader.ExplainFailure(cell.Field.Schema, text);
-                throw Bad($"the column '{cell.Field.Name}' has {Example.Of(text, 0).Quoted}, {failure}");
+                throw CreateRowError($"the column '{cell.Field.Name}' has {Example.Of(text, 0).Quoted}, {failure}");
             }
 
             value[cell.Field.Name] = parsed;
         }
 
-        return new FileRecord(number, _reader.RawRecord.Length, _layout.Value, value, _layout.Key, SchemaSettings.KeyOf(_layout.Key, value),
-            TimeOf(value));
+        return new FileRecord(number, _reader.RawRecord.Length, _layout.Value, value, _layout.Key, SchemaSettings.ExtractKey(_layout.Key, value),
+            ReadTimestamp(value));
     }
 
-    private DateTimeOffset? TimeOf(Struct value)
+    private DateTimeOffset? ReadTimestamp(Struct value)
     {
         try
         {
@@ -132,12 +132,12 @@ internal sealed class CsvRecordReader : RecordReader
         }
         catch (DataException e)
         {
-            throw Bad(e.Message);
+            throw CreateRowError(e.Message);
         }
     }
 
     /// <summary>Whether an empty cell is null rather than an empty string. The cells that a short row lacks are null.</summary>
-    private bool IsNull(CsvLayout.Cell cell)
+    private bool IsEmptyCellNull(CsvLayout.Cell cell)
     {
         if (!cell.IsText || cell.Index >= _reader.FieldCount)
         {
@@ -154,7 +154,7 @@ internal sealed class CsvRecordReader : RecordReader
     }
 
     /// <summary>Keeps the quotes of a cell that only begins with one, such as "Big" Joe, and those that are not doubled.</summary>
-    private ReadOnlySpan<byte> Raw(int index, ReadOnlySpan<byte> text)
+    private ReadOnlySpan<byte> RestoreLiteralQuotes(int index, ReadOnlySpan<byte> text)
     {
         var raw = _reader.GetRawSpan(index);
         if (!_settings.HasQuotes || raw.Length <= text.Length)

@@ -5,12 +5,12 @@ namespace Milena.Connectors.Files;
 /// <summary>Checks of single rows, and the messages about them.</summary>
 internal static class CsvRows
 {
-    public static string At(OpenedFile file, CsvDialect dialect, CsvReader reader, string sentence) =>
+    public static string PrefixWithPosition(OpenedFile file, CsvDialect dialect, CsvReader reader, string sentence) =>
         $"{file.Name}, line {reader.LineNumber + dialect.SkippedLines}: {sentence}";
 
-    public static string TooLong(CsvReader reader, int columns)
+    public static string DescribeExtraCells(CsvReader reader, int columns)
     {
-        var last = LastFilled(reader);
+        var last = FindLastFilledCell(reader);
         var fix = SuggestFixForExtraCells(reader);
         return $"the row has {last + 1} cells, and the table has {columns} columns. {Example.Of(reader.GetSpan(last), 0).Quoted} would be in "
             + $"column {last + 1}. {fix} {CsvConfig.Separator}, {CsvConfig.SkippedLines} and {CsvConfig.Header} decide how the table is read.";
@@ -40,7 +40,7 @@ internal static class CsvRows
     }
 
     /// <returns>The index of the last cell that is not empty; -1 for none.</returns>
-    public static int LastFilled(CsvReader reader)
+    public static int FindLastFilledCell(CsvReader reader)
     {
         var last = reader.FieldCount - 1;
         while (last >= 0 && reader.IsEmpty(last))

@@ -17,15 +17,15 @@ internal sealed record CsvSettings(Encoding? Charset, char? Separator, char Quot
 
     public required EmptyCells Nulls { get; init; }
 
-    public static CsvSettings Of(ConfigValues config)
+    public static CsvSettings FromConfig(ConfigValues config)
     {
         var charset = config.Find(CsvConfig.Charset) is { } name ? Encodings.Find(name) : null;
-        var separator = Character(config, CsvConfig.Separator);
-        var quote = Character(config, CsvConfig.Quote) ?? '"';
-        var escape = config.GetBoolean(CsvConfig.Rfc) ? '\0' : Character(config, CsvConfig.Escape);
+        var separator = FindCharacter(config, CsvConfig.Separator);
+        var quote = FindCharacter(config, CsvConfig.Quote) ?? '"';
+        var escape = config.GetBoolean(CsvConfig.Rfc) ? '\0' : FindCharacter(config, CsvConfig.Escape);
         int? skippedLines = config.Find(CsvConfig.SkippedLines) is null ? null : config.GetInt(CsvConfig.SkippedLines);
         bool? hasHeader = config.Find(CsvConfig.Header) is null ? null : config.GetBoolean(CsvConfig.Header);
-        var point = Character(config, CsvConfig.Point);
+        var point = FindCharacter(config, CsvConfig.Point);
         return new CsvSettings(charset, separator, quote, escape, skippedLines, hasHeader, point)
         {
             HasQuotes = !config.GetBoolean(CsvConfig.IgnoresQuotes),
@@ -36,5 +36,5 @@ internal sealed record CsvSettings(Encoding? Charset, char? Separator, char Quot
         };
     }
 
-    private static char? Character(ConfigValues config, string name) => config.Find(name) is { } text ? CsvConfig.CharacterOf(text) : null;
+    private static char? FindCharacter(ConfigValues config, string name) => config.Find(name) is { } text ? CsvConfig.ParseCharacter(text) : null;
 }

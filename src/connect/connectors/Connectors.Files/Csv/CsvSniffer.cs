@@ -52,10 +52,10 @@ internal static class CsvSniffer
 
     public static CsvSample Find(OpenedFile file, CsvSettings settings, Encoding encoding)
     {
-        var sample = ReadStart(file, encoding, out var isWhole);
+        var sample = ReadSample(file, encoding, out var isWhole);
         var separator = settings.Separator;
         var skipped = settings.SkippedLines ?? 0;
-        if (separator is null && skipped == 0 && HintOf(sample) is { } hint)
+        if (separator is null && skipped == 0 && FindSeparatorHint(sample) is { } hint)
         {
             separator = hint;
             skipped = 1;
@@ -69,7 +69,7 @@ internal static class CsvSniffer
             sample = end < 0 ? [] : sample[(end + 1)..];
         }
 
-        var escape = settings.Escape ?? (HasBackslashes(sample, (byte)settings.Quote) ? '\\' : '\0');
+        var escape = settings.Escape ?? (HasBackslashEscapes(sample, (byte)settings.Quote) ? '\\' : '\0');
         var dialect = new CsvDialect(
             encoding, separator ?? ',', settings.Quote, escape, settings.HasQuotes, HasLineBreaks: true, settings.TrimsSpaces, skipped, lineEnd)
         {
@@ -77,15 +77,15 @@ internal static class CsvSniffer
         };
         if (separator is not null)
         {
-            return Split(dialect, sample, isWhole);
+            return SplitSample(dialect, sample, isWhole);
         }
 
-        var splits = Separators.Select(character => Split(dialect with { Separator = character }, sample, isWhole));
-        return Choose([.. splits], file.Rules);
+        var splits = Separators.Select(character => SplitSample(dialect with { Separator = character }, sample, isWhole));
+        return ChooseBestSplit([.. splits], file.Rules);
     }
 
     /// <param name="splits">The sample, split at each of the <see cref="Separators"/>.</param>
-    private static CsvSample Choose(List<CsvSample> splits, ReadingRules rules)
+    private static CsvSample ChooseBestSplit(List<CsvSample> splits, ReadingRules rules)
     {
         var candidates = splits.Where(split => split.Width > 1).ToList();
         var best = candidates.MaxBy(split => split.Share * (1 - (1d / split.Width))) ?? splits[^1];
@@ -118,7 +118,7 @@ internal static class CsvSniffer
             + $"and every row also has {DescribeSeparator(alternative)}: {CsvConfig.Separator} decides.";
         return best with { Warnings = [warning] };
 
-        static bool IsOneNumber(string[] row) => row is [] or [""] || NumberNotation.ShapesOf(Encoding.UTF8.GetBytes(string.Join(',', row))) != 0;
+        static bool IsOneNumber(string[] row) => row is [] or [""] || NumberNotation.GetShapes(Encoding.UTF8.GetBytes(string.Join(',', row))) != 0;
 
         static string DescribeSeparator(CsvSample split) => split.Dialect.Separator == '\t' ? "tabs" : $"'{split.Dialect.Separator}'";
     }
@@ -127,19 +127,19 @@ internal static class CsvSniffer
     /// The width of the table: the row length that accounts for the most cells. Rows are not simply counted, because titles may outnumber the rows of
     /// data.
     /// </summary>
-    private static int WidthOf(IReadOnlyList<string[]> rows)
+    private static int GuessTableWidth(IReadOnlyList<string[]> rows)
     {
         var rowsByLength = rows.Where(row => row.Any(cell => cell.Length > 0)).GroupBy(row => row.Length);
         var largestGroup = rowsByLength.MaxBy(group => group.Count() * group.Key);
         return largestGroup?.Key ?? 0;
     }
 
-    private static CsvSample Split(CsvDialect dialect, byte[] sample, bool isWhole)
+    private static CsvSample SplitSample(CsvDialect dialect, byte[] sample, bool isWhole)
     {
         var rows = new List<string[]>();
         var starts = new List<Example>();
         var quotesFirstCells = true;
-        using var reader = CsvReader.Create(dialect.Translate(new MemoryStream(sample)), dialect.Options());
+        using var reader = CsvReader.Create(dialect.Translate(new MemoryStream(sample)), dialect.CreateReaderOptions());
         while (rows.Count < SampleRows && reader.Read())
         {
             var row = new string[reader.FieldCount];
@@ -159,12 +159,12 @@ internal static class CsvSniffer
             rows.RemoveAt(rows.Count - 1);
         }
 
-        var width = WidthOf(rows);
+        var width = GuessTableWidth(rows);
         var share = rows.Count == 0 ? 0 : (double)rows.Count(row => row.Length == width) / rows.Count;
         return new CsvSample(dialect, rows, width, share, quotesFirstCells) { Starts = starts };
     }
 
-    private static byte[] ReadStart(OpenedFile file, Encoding encoding, out bool isWhole)
+    private static byte[] ReadSample(OpenedFile file, Encoding encoding, out bool isWhole)
     {
         using var text = Charsets.OpenText(file, encoding);
         var sample = new byte[SampleBytes];
@@ -174,7 +174,7 @@ internal static class CsvSniffer
     }
 
     /// <summary>The first line of some spreadsheets names the separator: <c>sep=;</c>.</summary>
-    private static char? HintOf(ReadOnlySpan<byte> text)
+    private static char? FindSeparatorHint(ReadOnlySpan<byte> text)
     {
         var prefix = "sep="u8;
         if (text.Length < prefix.Length + 2 || !Ascii.EqualsIgnoreCase(text[..prefix.Length], prefix))
@@ -188,7 +188,7 @@ internal static class CsvSniffer
     }
 
     /// <summary>Whether backslashes escape quotes. If text follows a backslash and a quote, that quote cannot have ended its cell.</summary>
-    private static bool HasBackslashes(ReadOnlySpan<byte> text, byte quote)
+    private static bool HasBackslashEscapes(ReadOnlySpan<byte> text, byte quote)
     {
         ReadOnlySpan<byte> escapedQuote = [(byte)'\\', quote];
         while (true)

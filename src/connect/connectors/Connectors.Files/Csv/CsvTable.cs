@@ -40,12 +40,12 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
     /// <exception cref="DataException">The file is not a table.</exception>
     public CsvTable Examine(CancellationToken cancellation)
     {
-        var encoding = Charsets.Of(file, settings.Charset, CsvConfig.Charset, out var notices, cancellation);
+        var encoding = Charsets.ResolveEncoding(file, settings.Charset, CsvConfig.Charset, out var notices, cancellation);
         var sample = CsvSniffer.Find(file, settings, encoding);
         var fields = schemas.Value?.Fields.ToList() ?? [];
         var header = CsvHeader.Find(sample, settings, new HeaderGuess(fields, schemas.Dates, file.Rules), file.Rules, file.Table);
         file.Table ??= new TableStart(sample.LineOf(header.FirstRow), header.HasNames);
-        var rows = Scan(sample.Dialect, header, cancellation) ?? Scan(sample.Dialect with { HasLineBreaks = false }, header, cancellation)!;
+        var rows = ScanRows(sample.Dialect, header, cancellation) ?? ScanRows(sample.Dialect with { HasLineBreaks = false }, header, cancellation)!;
         List<string> warnings = [.. notices, .. sample.Warnings, .. header.Warnings, .. rows.Warnings];
         var columns = new List<CsvColumn>();
         var names = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
@@ -59,7 +59,7 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
 
             var defaultName = $"column{(i + 1).ToString("00", CultureInfo.InvariantCulture)}";
             var preferredName = headerName.Length > 0 ? headerName : defaultName;
-            var name = Free(names, preferredName);
+            var name = ReserveUniqueName(names, preferredName);
             columns.Add(new CsvColumn(i, name, rows.Guesses[i]));
         }
 
@@ -68,7 +68,7 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
     }
 
     /// <returns>Null if an unclosed quote swallows the following lines. The caller then scans again without line breaks in cells.</returns>
-    private Rows? Scan(CsvDialect dialect, CsvHeader header, CancellationToken cancellation)
+    private Rows? ScanRows(CsvDialect dialect, CsvHeader header, CancellationToken cancellation)
     {
         var guesses = header.Names.Select(_ => new ColumnGuess(schemas.Dates, file.Rules)).ToList();
         var notes = new List<(byte[] Text, long Line)>();
@@ -115,7 +115,7 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
 
                     if (CsvRows.FindQuoteProblem(reason) is { } sentence)
                     {
-                        problem ??= CsvRows.At(file, dialect, reader, sentence);
+                        problem ??= CsvRows.PrefixWithPosition(file, dialect, reader, sentence);
                         end = row + 1;
                         continue;
                     }
@@ -123,10 +123,10 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
                     suspectRows.AddMisquoted(reader, dialect.Quote, reader.LineNumber + dialect.SkippedLines);
                 }
 
-                var lastFilled = CsvRows.LastFilled(reader);
+                var lastFilled = CsvRows.FindLastFilledCell(reader);
                 var line = reader.LineNumber + dialect.SkippedLines;
                 var isHeader = fillers.IsHeader(reader);
-                var isRule = fillers.IsRule(reader, row);
+                var isRule = fillers.IsDashLine(reader, row);
                 if (lastFilled < 0 || isHeader || isRule)
                 {
                     if (isHeader)
@@ -157,7 +157,7 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
                 end = row + 1;
                 if (lastFilled >= guesses.Count && guesses.Count > 0)
                 {
-                    problem ??= CsvRows.At(file, dialect, reader, CsvRows.TooLong(reader, guesses.Count));
+                    problem ??= CsvRows.PrefixWithPosition(file, dialect, reader, CsvRows.DescribeExtraCells(reader, guesses.Count));
                     overlongRows++;
                     continue;
                 }
@@ -186,7 +186,7 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
         }
 
         List<string> warnings =
-            [.. suspectRows.Warnings(), .. DescribeSkippedLines(firstRepeatedHeaderLine, firstDashLine, notes)];
+            [.. suspectRows.GetWarnings(), .. DescribeSkippedLines(firstRepeatedHeaderLine, firstDashLine, notes)];
         return new Rows(dialect, fillers, guesses, end, warnings, problem);
     }
 
@@ -231,7 +231,7 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
         }
     }
 
-    private static string Free(HashSet<string> names, string name)
+    private static string ReserveUniqueName(HashSet<string> names, string name)
     {
         var candidate = name;
         for (var number = 2; !names.Add(candidate); number++)

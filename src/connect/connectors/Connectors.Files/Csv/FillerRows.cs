@@ -9,7 +9,7 @@ namespace Milena.Connectors.Files;
 /// <param name="Width">How many columns the table has.</param>
 internal sealed record FillerRows(byte[] Header, long FirstRow, int Width, ReadingRules Rules)
 {
-    private static readonly SearchValues<byte> Strokes = SearchValues.Create("-=+:| \t,;"u8);
+    private static readonly SearchValues<byte> DashLineCharacters = SearchValues.Create("-=+:| \t,;"u8);
 
     /// <summary>Whether the row repeats the header, with or without a byte order mark, as happens in concatenated files.</summary>
     public bool IsHeader(CsvReader reader)
@@ -29,7 +29,7 @@ internal sealed record FillerRows(byte[] Header, long FirstRow, int Width, Readi
     /// stand for missing values.
     /// </summary>
     /// <param name="row">The index of the reader's row.</param>
-    public bool IsRule(CsvReader reader, long row)
+    public bool IsDashLine(CsvReader reader, long row)
     {
         if (Rules == ReadingRules.First)
         {
@@ -45,6 +45,6 @@ internal sealed record FillerRows(byte[] Header, long FirstRow, int Width, Readi
 
         var text = reader.RawRecord;
         var hasDashes = text.IndexOf("---"u8) >= 0 || text.IndexOf("==="u8) >= 0;
-        return hasDashes && !text.ContainsAnyExcept(Strokes);
+        return hasDashes && !text.ContainsAnyExcept(DashLineCharacters);
     }
 }

@@ -19,7 +19,7 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
 
     /// <param name="rows">The first rows of the file.</param>
     /// <param name="at">The index of the row in question.</param>
-    public (bool IsHeader, bool IsUnambiguous) Of(IReadOnlyList<string[]> rows, int at)
+    public (bool IsHeader, bool IsUnambiguous) ClassifyRow(IReadOnlyList<string[]> rows, int at)
     {
         var row = rows[at];
         var filled = row.Count(cell => cell.Length > 0);
@@ -32,8 +32,8 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
 
         // Concatenated files repeat their header. Leave such copies out of the rows that this row is compared with.
         var isUnique = row.Distinct().Count() == row.Length;
-        var votes = Count(row, [.. rows.Skip(at + 1).Where(other => !isUnique || !Repeats(other, row))]);
-        var guess = rules == ReadingRules.First ? WeighVotesByFirstRules(votes) : Weigh(row, votes);
+        var votes = CountVotes(row, [.. rows.Skip(at + 1).Where(other => !isUnique || !IsCopyOfHeader(other, row))]);
+        var guess = rules == ReadingRules.First ? WeighVotesByFirstRules(votes) : WeighVotes(row, votes);
         if (fields.Count == 0)
         {
             return guess;
@@ -72,7 +72,7 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
         return (IsHeader: isUnopposed, IsUnambiguous: !isUnopposed || votes.Names > 0);
     }
 
-    private static (bool IsHeader, bool IsUnambiguous) Weigh(string[] row, Votes votes)
+    private static (bool IsHeader, bool IsUnambiguous) WeighVotes(string[] row, Votes votes)
     {
         var filled = row.Count(cell => cell.Length > 0);
         var areYearsInOrder = votes.Years is [var year, var next, ..] && Math.Abs(next - year) == 1;
@@ -109,7 +109,7 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
         }
 
         // Numbers can be column names too, such as the sizes 36, 38, 40. Such numbers are sorted, and are not in the first column.
-        var steps = votes.Values.Contains(0) ? null : StepsOf(row, votes.Values);
+        var steps = votes.Values.Contains(0) ? null : ComputeSteps(row, votes.Values);
         if (steps is null || !IsMonotonic(steps))
         {
             return (IsHeader: false, IsUnambiguous: nameVotes == 0 && votes.Years.Count < 2);
@@ -124,11 +124,11 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
 
         // Even steps count only if at most a quarter of the rows below have them too.
         bool IsUnusuallyEven(List<double> steps) =>
-            IsEven(steps) && votes.Below.Count(other => IsEven(StepsOf(other, votes.Values))) * 4 <= votes.Below.Count;
+            IsEven(steps) && votes.Below.Count(other => IsEven(ComputeSteps(other, votes.Values))) * 4 <= votes.Below.Count;
     }
 
     /// <returns>The differences between the numbers in the given cells; null if one of the cells is no number.</returns>
-    private static List<double>? StepsOf(string[] row, List<int> cells)
+    private static List<double>? ComputeSteps(string[] row, List<int> cells)
     {
         var numbers = new List<double>();
         foreach (var index in cells)
@@ -154,7 +154,7 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
     /// Whether a row is a copy of the header. In concatenated files a copy may begin with a byte order mark. The parser then keeps the quotes of its
     /// first cell, so that cell is not compared.
     /// </summary>
-    private bool Repeats(string[] other, string[] header)
+    private bool IsCopyOfHeader(string[] other, string[] header)
     {
         var startsWithByteOrderMark = other is [['\uFEFF', ..], ..];
         if (rules != ReadingRules.First && startsWithByteOrderMark)
@@ -168,7 +168,7 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
     private bool IsField(string cell) => fields.Any(field =>
         field.Name.Equals(cell, StringComparison.OrdinalIgnoreCase) || (rules != ReadingRules.First && FieldNames.AreAlike(field.Name, cell)));
 
-    private Votes Count(string[] row, List<string[]> below)
+    private Votes CountVotes(string[] row, List<string[]> below)
     {
         var votes = new Votes(below);
         for (var i = 0; i < row.Length; i++)

@@ -18,7 +18,7 @@ internal sealed class NumberStyle(char point)
     /// <summary>A double with a lower exponent loses digits, or is zero.</summary>
     private const int MinExponent = -307;
 
-    private ulong _decimals = ulong.MaxValue;
+    private ulong _decimalFormats = ulong.MaxValue;
 
     /// <summary>Bit N is set if exponents may be padded to N digits.</summary>
     private ulong _exponentWidths = ulong.MaxValue;
@@ -62,12 +62,12 @@ internal sealed class NumberStyle(char point)
             _firstPadded ??= Example.Of(cell, line);
         }
 
-        _decimals &= FormatsOf(decimals.Length, isPadded, !exponent.IsEmpty);
+        _decimalFormats &= GetMatchingFormats(decimals.Length, isPadded, !exponent.IsEmpty);
         if (!TryAddSign(cell, number) || !TryAddDigits(whole, decimals, exponent))
         {
             Irregular = Example.Of(cell, line);
         }
-        else if (_decimals == 0)
+        else if (_decimalFormats == 0)
         {
             Irregular = _firstPadded;
         }
@@ -94,12 +94,12 @@ internal sealed class NumberStyle(char point)
 
     private bool TryAddDigits(ReadOnlySpan<byte> whole, ReadOnlySpan<byte> decimals, ReadOnlySpan<byte> exponent)
     {
-        var fits = exponent.IsEmpty ? AddPlain(whole, decimals) : AddScientific(whole, decimals, exponent);
+        var fits = exponent.IsEmpty ? TryAddPlain(whole, decimals) : TryAddScientific(whole, decimals, exponent);
         var areRangesDisjoint = _greatestSmall < _leastPlain && _greatestPlain < _leastLarge;
         return fits && areRangesDisjoint;
     }
 
-    private static ulong FormatsOf(int decimals, bool isPadded, bool hasExponent)
+    private static ulong GetMatchingFormats(int decimals, bool isPadded, bool hasExponent)
     {
         var formats = NoDecimals << decimals;
         if (!isPadded)
@@ -122,14 +122,14 @@ internal sealed class NumberStyle(char point)
         return formats;
     }
 
-    private bool AddPlain(ReadOnlySpan<byte> whole, ReadOnlySpan<byte> decimals)
+    private bool TryAddPlain(ReadOnlySpan<byte> whole, ReadOnlySpan<byte> decimals)
     {
         if (whole is [] or [(byte)'0'])
         {
             var zeros = decimals.IndexOfAnyExcept((byte)'0');
             if (zeros >= 0)
             {
-                AddPower(-zeros - 1);
+                ExtendPlainRange(-zeros - 1);
             }
 
             return decimals.IsEmpty || _zeroBeforePoint.Accepts(whole.Length);
@@ -149,18 +149,18 @@ internal sealed class NumberStyle(char point)
             }
         }
 
-        AddPower(digitCount - 1);
+        ExtendPlainRange(digitCount - 1);
         return digitCount <= 3 || _grouping.Accepts(groupSeparator);
     }
 
-    private void AddPower(int power)
+    private void ExtendPlainRange(int power)
     {
         _leastPlain = Math.Min(_leastPlain, power);
         _greatestPlain = Math.Max(_greatestPlain, power);
     }
 
     /// <param name="exponent">With its letter.</param>
-    private bool AddScientific(ReadOnlySpan<byte> whole, ReadOnlySpan<byte> decimals, ReadOnlySpan<byte> exponent)
+    private bool TryAddScientific(ReadOnlySpan<byte> whole, ReadOnlySpan<byte> decimals, ReadOnlySpan<byte> exponent)
     {
         var digits = exponent[1..].TrimStart("+-"u8);
         var isZero = whole is [(byte)'0'] && !decimals.ContainsAnyExcept((byte)'0') && !digits.ContainsAnyExcept((byte)'0');

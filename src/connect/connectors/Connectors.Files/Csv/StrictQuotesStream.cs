@@ -4,7 +4,7 @@ namespace Milena.Connectors.Files;
 /// <param name="hasLineBreaks">Whether a quoted cell may continue on the next line.</param>
 internal sealed class StrictQuotesStream(Stream inner, byte separator, byte quote, bool hasLineBreaks) : FilterStream(new BufferedStream(inner))
 {
-    private Place _place;
+    private Place _state;
 
     /// <summary>The second of two bytes, until it is written; -1 for none.</summary>
     private int _pending = -1;
@@ -26,7 +26,7 @@ internal sealed class StrictQuotesStream(Stream inner, byte separator, byte quot
         var written = 0;
         while (written < buffer.Length)
         {
-            var character = Next();
+            var character = ReadFilteredByte();
             if (character < 0)
             {
                 break;
@@ -39,7 +39,7 @@ internal sealed class StrictQuotesStream(Stream inner, byte separator, byte quot
     }
 
     /// <returns>-1 at the end.</returns>
-    private int Next()
+    private int ReadFilteredByte()
     {
         if (_pending >= 0)
         {
@@ -52,29 +52,29 @@ internal sealed class StrictQuotesStream(Stream inner, byte separator, byte quot
         {
             var character = Inner.ReadByte();
             var endsLine = character is < 0 or '\n' or '\r';
-            switch (_place)
+            switch (_state)
             {
                 case Place.BeforeQuotes when character == quote:
-                    _place = Place.InQuotes;
+                    _state = Place.InQuotes;
                     return character;
                 case Place.BeforeQuotes when endsLine || character == separator:
                     return character;
                 case Place.InQuotes when character == quote:
-                    _place = Place.AtQuote;
+                    _state = Place.AtQuote;
                     break;
                 case Place.InQuotes:
-                    _place = endsLine && !hasLineBreaks ? Place.BeforeQuotes : Place.InQuotes;
+                    _state = endsLine && !hasLineBreaks ? Place.BeforeQuotes : Place.InQuotes;
                     return character;
                 case Place.AtQuote when character == quote:
-                    _place = Place.InQuotes;
+                    _state = Place.InQuotes;
                     _pending = character;
                     return quote;
                 case Place.AtQuote or Place.AfterQuotes when endsLine || character == separator:
-                    _place = Place.BeforeQuotes;
+                    _state = Place.BeforeQuotes;
                     _pending = character;
                     return quote;
                 case Place.AtQuote or Place.AfterQuotes:
-                    _place = character == quote ? Place.InQuotes : Place.AfterQuotes;
+                    _state = character == quote ? Place.InQuotes : Place.AfterQuotes;
                     break;
             }
         }

@@ -13,10 +13,10 @@ internal sealed partial class SuspectRows(int width)
 {
     private const int MaxLabelLength = 32;
 
-    private long? _totals;
-    private long? _unlabeled;
-    private long? _footer;
-    private long? _padded;
+    private long? _totalsLine;
+    private long? _unlabeledLine;
+    private long? _footerLine;
+    private long? _paddedLine;
     private Example? _loneQuote;
     private long _unlabeledCount;
     private bool _hasLabels;
@@ -29,7 +29,7 @@ internal sealed partial class SuspectRows(int width)
         _hasExactRows |= row.FieldCount == width;
         if (row.FieldCount > width && last < width)
         {
-            _padded ??= line;
+            _paddedLine ??= line;
         }
 
         if (last == 0)
@@ -37,29 +37,29 @@ internal sealed partial class SuspectRows(int width)
             var standsApart = followsGap || row.FieldCount == 1;
             if (width > 1 && standsApart)
             {
-                _footer ??= line;
+                _footerLine ??= line;
             }
 
             return;
         }
 
-        _footer = null;
+        _footerLine = null;
         var hasLabel = !row.IsEmpty(0);
         if (hasLabel)
         {
             _hasLabels = true;
-            _unlabeled = null;
+            _unlabeledLine = null;
         }
         else
         {
-            _unlabeled = line;
+            _unlabeledLine = line;
             _unlabeledCount++;
         }
 
         var labelIndex = hasLabel ? 0 : 1;
-        if (_totals is null && IsTotals(row.GetSpan(labelIndex)))
+        if (_totalsLine is null && IsTotalsLabel(row.GetSpan(labelIndex)))
         {
-            _totals = line;
+            _totalsLine = line;
         }
     }
 
@@ -75,7 +75,7 @@ internal sealed partial class SuspectRows(int width)
         }
     }
 
-    public IEnumerable<string> Warnings()
+    public IEnumerable<string> GetWarnings()
     {
         if (_loneQuote is not null)
         {
@@ -84,10 +84,10 @@ internal sealed partial class SuspectRows(int width)
         }
 
         // A last row with an empty first cell may hold totals. That is no sign if more than two rows (units and totals) have an empty first cell.
-        var totals = _totals;
+        var totals = _totalsLine;
         if (_hasLabels && _unlabeledCount <= 2)
         {
-            totals ??= _unlabeled;
+            totals ??= _unlabeledLine;
         }
 
         if (totals is not null)
@@ -95,20 +95,20 @@ internal sealed partial class SuspectRows(int width)
             yield return $"Line {totals} looks like a row of totals, and is read as a record. Remove it if it is no data.";
         }
 
-        if (_footer is { } footer)
+        if (_footerLine is { } footer)
         {
             yield return $"Line {footer} may be a note below the table or a row that was cut off, and is read as a record. "
                 + "Remove it if it is no data.";
         }
 
-        if (_hasExactRows && _padded is { } padded)
+        if (_hasExactRows && _paddedLine is { } padded)
         {
             yield return $"Line {padded} has more cells than the table has columns. The extra cells are empty and are left out, "
                 + "but a separator without quotes may have shifted the others.";
         }
     }
 
-    private static bool IsTotals(ReadOnlySpan<byte> cell)
+    private static bool IsTotalsLabel(ReadOnlySpan<byte> cell)
     {
         Span<char> label = stackalloc char[MaxLabelLength];
         return cell is [> (byte)'9', ..] && Encoding.UTF8.TryGetChars(cell, label, out var count) && TotalsLabel().IsMatch(label[..count]);

@@ -36,7 +36,7 @@ internal sealed class Tally
     /// When the cells that do not fit outnumber those that fit by this many, the column is no longer tested for this kind. Parsing every cell as
     /// every kind would be slow.
     /// </summary>
-    private const int Timeout = 20;
+    private const int MaxExcessMismatches = 20;
 
     private long _fits;
     private long _similar;
@@ -45,7 +45,7 @@ internal sealed class Tally
     /// <summary>The first cell that does not fit; null if all do.</summary>
     public Example? Mismatch { get; private set; }
 
-    public bool IsOpen => _others + _similar < _fits + Timeout;
+    public bool IsOpen => _others + _similar < _fits + MaxExcessMismatches;
 
     public bool IsAll => _fits > 0 && Mismatch is null;
 

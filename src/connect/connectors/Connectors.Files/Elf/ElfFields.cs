@@ -10,24 +10,24 @@ internal sealed partial class ElfFields
     private const string SchemaName = "com.github.jcustenborder.kafka.connect.spooldir.LogEntry";
     private const string Date = "date";
     private const string Time = "time";
-    private const string Moment = "datetime";
+    private const string Timestamp = "datetime";
     private const int MaxExcerptLength = 40;
 
     private static readonly string[] TimeFormats = ["HH:mm:ss.FFFFFFF", "HH:mm"];
 
     private readonly string[] _names;
-    private readonly bool _hasMoment;
+    private readonly bool _hasTimestamp;
 
     /// <param name="names">What follows the directive.</param>
     /// <exception cref="DataException">Two fields have the same name.</exception>
     public ElfFields(string names)
     {
         _names = names.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
-        _hasMoment = _names.Contains(Date) && _names.Contains(Time);
-        var fields = _names.Select(name => FieldOf(NameOf(name), TypeOf(name), name));
-        if (_hasMoment)
+        _hasTimestamp = _names.Contains(Date) && _names.Contains(Time);
+        var fields = _names.Select(name => CreateField(ToFieldName(name), GetFieldSchema(name), name));
+        if (_hasTimestamp)
         {
-            fields = fields.Append(FieldOf(Moment, LogicalTypes.TimestampSchema, $"{Date},{Time}"));
+            fields = fields.Append(CreateField(Timestamp, LogicalTypes.TimestampSchema, $"{Date},{Time}"));
         }
 
         Schema = Schema.OfStruct(SchemaName, [.. fields]);
@@ -54,7 +54,7 @@ internal sealed partial class ElfFields
             var field = Schema.Fields[index];
             if (text != "-")
             {
-                var value = Parse(field.Schema, text);
+                var value = ParseValue(field.Schema, text);
                 if (value is null)
                 {
                     var excerpt = text[..Math.Min(text.Length, MaxExcerptLength)];
@@ -67,9 +67,9 @@ internal sealed partial class ElfFields
             index++;
         }
 
-        if (_hasMoment && entry[Date] is DateOnly date && entry[Time] is TimeOnly time)
+        if (_hasTimestamp && entry[Date] is DateOnly date && entry[Time] is TimeOnly time)
         {
-            entry[Moment] = date.ToDateTime(time, DateTimeKind.Utc);
+            entry[Timestamp] = date.ToDateTime(time, DateTimeKind.Utc);
         }
 
         return entry;
@@ -82,14 +82,14 @@ internal sealed partial class ElfFields
         _ => raw.ToString(),
     };
 
-    private static Field FieldOf(string name, Schema type, string logField) =>
+    private static Field CreateField(string name, Schema type, string logField) =>
         new(name, type with { IsOptional = true, Parameters = new Dictionary<string, string> { ["logField"] = logField } });
 
     /// <summary><c>cs(User-Agent)</c> becomes <c>cs_user_agent</c>.</summary>
-    private static string NameOf(string logField) =>
+    private static string ToFieldName(string logField) =>
         logField.Replace('(', '_').Replace('-', '_').Replace(")", "", StringComparison.Ordinal).ToLowerInvariant();
 
-    private static Schema TypeOf(string logField) => logField switch
+    private static Schema GetFieldSchema(string logField) => logField switch
     {
         Date => LogicalTypes.DateSchema,
         Time => LogicalTypes.TimeSchema,
@@ -100,7 +100,7 @@ internal sealed partial class ElfFields
     };
 
     /// <returns>Null if the text is no value of the type.</returns>
-    private static object? Parse(Schema type, string text)
+    private static object? ParseValue(Schema type, string text)
     {
         var culture = CultureInfo.InvariantCulture;
         return (type.Name, type.Type) switch

@@ -33,10 +33,10 @@ internal sealed class ElfFormat(Encoding? charset, bool isTolerant) : FileFormat
         private readonly LineReader _lines = new(text, MaxLineLength);
         private ElfFields? _fields;
         private long _line;
-        private long _number;
-        private long _readBefore;
+        private long _recordNumber;
+        private long _recordsToSkip;
 
-        public override void Skip(long count) => _readBefore = count;
+        public override void Skip(long count) => _recordsToSkip = count;
 
         public override bool TryRead(out FileRecord record)
         {
@@ -46,7 +46,7 @@ internal sealed class ElfFormat(Encoding? charset, bool isTolerant) : FileFormat
                 // A server writes the directive again when it restarts, possibly with other fields.
                 if (line.StartsWith(FieldsDirective, StringComparison.OrdinalIgnoreCase))
                 {
-                    _fields = FieldsOf(line);
+                    _fields = ParseFieldsDirective(line);
                 }
 
                 if (line.StartsWith('#') || string.IsNullOrWhiteSpace(line))
@@ -54,9 +54,9 @@ internal sealed class ElfFormat(Encoding? charset, bool isTolerant) : FileFormat
                     continue;
                 }
 
-                var fields = _fields ?? throw Bad($"an entry comes before any {FieldsDirective} line. The file is not in the Extended Log Format.");
-                _number++;
-                var isSkipped = _number <= _readBefore;
+                var fields = _fields ?? throw CreateLineError($"an entry comes before any {FieldsDirective} line. The file is not in the Extended Log Format.");
+                _recordNumber++;
+                var isSkipped = _recordNumber <= _recordsToSkip;
                 if (isSkipped && !badRecords.ChecksSkipped)
                 {
                     continue;
@@ -64,7 +64,7 @@ internal sealed class ElfFormat(Encoding? charset, bool isTolerant) : FileFormat
 
                 try
                 {
-                    record = new FileRecord(_number, line.Length, fields.Schema, fields.Read(line));
+                    record = new FileRecord(_recordNumber, line.Length, fields.Schema, fields.Read(line));
                     if (!isSkipped)
                     {
                         return true;
@@ -72,7 +72,7 @@ internal sealed class ElfFormat(Encoding? charset, bool isTolerant) : FileFormat
                 }
                 catch (DataException e)
                 {
-                    badRecords.Add(Bad(e.Message), _number);
+                    badRecords.Add(CreateLineError(e.Message), _recordNumber);
                 }
             }
 
@@ -83,7 +83,7 @@ internal sealed class ElfFormat(Encoding? charset, bool isTolerant) : FileFormat
 
         public override void Dispose() => _lines.Dispose();
 
-        private ElfFields FieldsOf(string directive)
+        private ElfFields ParseFieldsDirective(string directive)
         {
             try
             {
@@ -91,10 +91,10 @@ internal sealed class ElfFormat(Encoding? charset, bool isTolerant) : FileFormat
             }
             catch (DataException e)
             {
-                throw Bad(e.Message);
+                throw CreateLineError(e.Message);
             }
         }
 
-        private DataException Bad(string sentence) => new($"{file}, line {_line}: {sentence}");
+        private DataException CreateLineError(string sentence) => new($"{file}, line {_line}: {sentence}");
     }
 }

@@ -16,16 +16,16 @@ internal sealed class FileCleanup(SpoolSettings settings)
                 RemoveEmptyFolders(file);
                 break;
             case CleanupPolicy.MOVE:
-                Move(file, settings.Finished);
+                MoveToFolder(file, settings.Finished);
                 break;
             case CleanupPolicy.MOVEBYDATE:
-                Move(file, Path.Combine(settings.Finished, file.Modified.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture)));
+                MoveToFolder(file, Path.Combine(settings.Finished, file.Modified.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture)));
                 break;
         }
     }
 
     /// <inheritdoc cref="Finish"/>
-    public void Reject(FoundFile file) => Move(file, settings.Error);
+    public void Reject(FoundFile file) => MoveToFolder(file, settings.Error);
 
     /// <summary>
     /// Checks that the folders are writable before any file is read. A file that cannot be moved or deleted would be read again after every restart.
@@ -51,7 +51,7 @@ internal sealed class FileCleanup(SpoolSettings settings)
         }
     }
 
-    private void Move(FoundFile file, string folder)
+    private void MoveToFolder(FoundFile file, string folder)
     {
         var destination = Path.Combine(folder, file.Name.Replace('/', Path.DirectorySeparatorChar));
         Directory.CreateDirectory(Path.GetDirectoryName(destination)!);

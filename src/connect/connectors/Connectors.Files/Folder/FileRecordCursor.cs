@@ -13,7 +13,7 @@ internal sealed class FileRecordCursor : IDisposable
     private readonly SpoolSettings _settings;
     private readonly Header[] _headers;
     private readonly TimestampMode _timestamps;
-    private FileRecord? _held;
+    private FileRecord? _pendingRecord;
 
     /// <param name="start">How many records were read before.</param>
     public FileRecordCursor(OpenedFile file, RecordReader reader, Dictionary<string, object?> partition, SpoolSettings settings, long start)
@@ -23,8 +23,8 @@ internal sealed class FileRecordCursor : IDisposable
         _partition = partition;
         _settings = settings;
         _timestamps = settings.Timestamps;
-        _headers = settings.HasHeaders ? HeadersOf(file.Found) : [];
-        Place = new FileOffset(start, file.Found.Length, file.ModifiedMs, file.FingerprintOf(file.Found.Length), IsFinished: false)
+        _headers = settings.HasHeaders ? CreateHeaders(file.Found) : [];
+        Place = new FileOffset(start, file.Found.Length, file.ModifiedMs, file.ComputeFingerprint(file.Found.Length), IsFinished: false)
         {
             Rules = file.Rules,
             Table = file.Table,
@@ -52,12 +52,12 @@ internal sealed class FileRecordCursor : IDisposable
             return false;
         }
 
-        if (_held is { } record)
+        if (_pendingRecord is { } record)
         {
-            records.Add(Make(record, isLast: false));
+            records.Add(CreateSourceRecord(record, isLast: false));
         }
 
-        _held = next;
+        _pendingRecord = next;
         TakenBytes += next.Bytes;
         return true;
     }
@@ -65,9 +65,9 @@ internal sealed class FileRecordCursor : IDisposable
     /// <summary>Adds the record that was held back, as the last one of the file.</summary>
     public void Finish(List<SourceRecord> records)
     {
-        if (_held is { } record)
+        if (_pendingRecord is { } record)
         {
-            records.Add(Make(record, isLast: true));
+            records.Add(CreateSourceRecord(record, isLast: true));
         }
 
         Place = Place with { IsFinished = true, IsAtEnd = true, Passed = File.Passed };
@@ -80,7 +80,7 @@ internal sealed class FileRecordCursor : IDisposable
     }
 
     /// <summary>The headers have the Java connector's names, which transforms in existing configurations use.</summary>
-    private static Header[] HeadersOf(FoundFile file)
+    private static Header[] CreateHeaders(FoundFile file)
     {
         var folder = Path.GetDirectoryName(file.Name.Replace('/', Path.DirectorySeparatorChar));
         Header[] headers =
@@ -96,7 +96,7 @@ internal sealed class FileRecordCursor : IDisposable
         return string.IsNullOrEmpty(folder) ? headers : [.. headers, new("file.relative.path", Schema.String, folder)];
     }
 
-    private SourceRecord Make(FileRecord record, bool isLast)
+    private SourceRecord CreateSourceRecord(FileRecord record, bool isLast)
     {
         Place = Place with { Offset = record.Number, IsFinished = isLast, Passed = File.Passed };
         var timestamp = _timestamps switch

@@ -19,7 +19,7 @@ internal sealed class FileStates
     }
 
     /// <summary>How far this task has read the file; null if it has not begun.</summary>
-    public FileOffset? PlaceOf(string name) => _states.GetValueOrDefault(name)?.Place;
+    public FileOffset? FindOffset(string name) => _states.GetValueOrDefault(name)?.Place;
 
     /// <summary>Skips the file until it changes.</summary>
     public void Finish(FoundFile file, FileOffset? place) => _states[file.Name] = new State(file.Length, file.Modified, long.MaxValue, place);
@@ -31,7 +31,7 @@ internal sealed class FileStates
     public void Forget(string name) => _states.Remove(name);
 
     /// <summary>Forgets the files that are gone.</summary>
-    public void Keep(IReadOnlyList<FoundFile> files)
+    public void RetainOnly(IReadOnlyList<FoundFile> files)
     {
         if (_states.Count > 0)
         {

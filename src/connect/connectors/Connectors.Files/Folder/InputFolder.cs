@@ -6,12 +6,12 @@ namespace Milena.Connectors.Files;
 /// <param name="endings">The extensions that are read if the user gives no pattern; empty for all.</param>
 internal sealed class InputFolder(SpoolSettings settings, IReadOnlyList<string> endings)
 {
-    private const string Compressed = ".gz";
+    private const string GzipExtension = ".gz";
     private const uint FnvOffsetBasis = 2166136261;
     private const uint FnvPrime = 16777619;
 
     /// <summary>The extensions that editors, browsers and copying programs give to incomplete files.</summary>
-    private static readonly string[] Unfinished = [".tmp", ".temp", ".part", ".partial", ".filepart", ".crdownload", ".download", ".swp", ".lock"];
+    private static readonly string[] TemporaryExtensions = [".tmp", ".temp", ".part", ".partial", ".filepart", ".crdownload", ".download", ".swp", ".lock"];
 
     /// <summary>A file that the last listing skipped because its name does not match; null for none.</summary>
     public string? PassedOver { get; private set; }
@@ -22,14 +22,14 @@ internal sealed class InputFolder(SpoolSettings settings, IReadOnlyList<string> 
     public IReadOnlyList<FoundFile> List()
     {
         PassedOver = null;
-        var entries = new FileSystemEnumerable<FoundFile>(settings.Input, Find,
+        var entries = new FileSystemEnumerable<FoundFile>(settings.Input, DescribeFile,
             new EnumerationOptions { RecurseSubdirectories = settings.WalksFolders, AttributesToSkip = default })
         {
-            ShouldIncludePredicate = (ref FileSystemEntry entry) => !entry.IsDirectory && IsWanted(entry.FileName.ToString()),
+            ShouldIncludePredicate = (ref FileSystemEntry entry) => !entry.IsDirectory && ShouldReadFile(entry.FileName.ToString()),
             ShouldRecursePredicate = ShouldEnterFolder,
         };
         var files = entries.ToList();
-        files.Sort(Compare);
+        files.Sort(CompareFiles);
         return files;
     }
 
@@ -44,15 +44,15 @@ internal sealed class InputFolder(SpoolSettings settings, IReadOnlyList<string> 
         return path != settings.Finished && path != settings.Error;
     }
 
-    private bool IsWanted(string name)
+    private bool ShouldReadFile(string name)
     {
-        if (name.EndsWith(settings.FlagExtension, StringComparison.OrdinalIgnoreCase) || !IsOfThisTask(name))
+        if (name.EndsWith(settings.FlagExtension, StringComparison.OrdinalIgnoreCase) || !IsAssignedToThisTask(name))
         {
             return false;
         }
 
-        var isUnfinished = name[0] is '.' or '~' || Unfinished.Any(ending => name.EndsWith(ending, StringComparison.OrdinalIgnoreCase));
-        var isMatch = settings.Pattern?.IsMatch(name) ?? (!isUnfinished && HasEnding(name));
+        var isUnfinished = name[0] is '.' or '~' || TemporaryExtensions.Any(ending => name.EndsWith(ending, StringComparison.OrdinalIgnoreCase));
+        var isMatch = settings.Pattern?.IsMatch(name) ?? (!isUnfinished && HasExpectedExtension(name));
         if (!isMatch && !isUnfinished)
         {
             PassedOver = name;
@@ -61,18 +61,18 @@ internal sealed class InputFolder(SpoolSettings settings, IReadOnlyList<string> 
         return isMatch;
     }
 
-    private bool HasEnding(string name)
+    private bool HasExpectedExtension(string name)
     {
-        if (name.EndsWith(Compressed, StringComparison.OrdinalIgnoreCase))
+        if (name.EndsWith(GzipExtension, StringComparison.OrdinalIgnoreCase))
         {
-            name = name[..^Compressed.Length];
+            name = name[..^GzipExtension.Length];
         }
 
         return endings.Count == 0 || endings.Any(ending => name.EndsWith(ending, StringComparison.OrdinalIgnoreCase));
     }
 
     /// <summary>Divides the files among the tasks by a hash (FNV-1a) that is the same in every process.</summary>
-    private bool IsOfThisTask(string name)
+    private bool IsAssignedToThisTask(string name)
     {
         var hash = FnvOffsetBasis;
         foreach (var letter in name)
@@ -83,7 +83,7 @@ internal sealed class InputFolder(SpoolSettings settings, IReadOnlyList<string> 
         return hash % settings.Task.Count == settings.Task.Index;
     }
 
-    private FoundFile Find(ref FileSystemEntry entry)
+    private FoundFile DescribeFile(ref FileSystemEntry entry)
     {
         var path = entry.ToFullPath();
         var name = Path.GetRelativePath(settings.Input, path).Replace(Path.DirectorySeparatorChar, '/');
@@ -96,7 +96,7 @@ internal sealed class InputFolder(SpoolSettings settings, IReadOnlyList<string> 
         return new FoundFile(name, path, entry.Length, entry.LastWriteTimeUtc.UtcDateTime);
     }
 
-    private int Compare(FoundFile left, FoundFile right)
+    private int CompareFiles(FoundFile left, FoundFile right)
     {
         foreach (var order in settings.Order)
         {

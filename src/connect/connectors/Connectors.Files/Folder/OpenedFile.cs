@@ -9,7 +9,7 @@ namespace Milena.Connectors.Files;
 internal sealed class OpenedFile : IDisposable
 {
     /// <summary>How many bytes at the start and at the end make the fingerprint.</summary>
-    private const int PrintBytes = 4096;
+    private const int FingerprintBytes = 4096;
 
     /// <summary>Ctrl+Z, with which programs of DOS end a text.</summary>
     private const byte EndMark = 0x1A;
@@ -78,9 +78,9 @@ internal sealed class OpenedFile : IDisposable
 
     /// <summary>A fingerprint of the file's first bytes. It shows whether they are still the bytes that were read.</summary>
     /// <param name="length">How many bytes it covers; at most the length of the file.</param>
-    public string FingerprintOf(long length)
+    public string ComputeFingerprint(long length)
     {
-        var count = (int)Math.Min(length, PrintBytes);
+        var count = (int)Math.Min(length, FingerprintBytes);
         var bytes = new byte[count * 2];
         var read = RandomAccess.Read(_handle, bytes.AsSpan(0, count), 0);
         read += RandomAccess.Read(_handle, bytes.AsSpan(read, count), length - count);
@@ -88,7 +88,7 @@ internal sealed class OpenedFile : IDisposable
     }
 
     /// <summary>Whether a position lies in the middle of a line. In UTF-16, a line break has two bytes, one of which is 0.</summary>
-    public bool HasLineAcross(long at)
+    public bool IsWithinLine(long at)
     {
         Span<byte> around = stackalloc byte[4];
         if (at < 2 || at >= Found.Length || Path.GetExtension(Name).Equals(".gz", StringComparison.OrdinalIgnoreCase))

@@ -166,10 +166,10 @@ internal static class SpoolConfig
             FindProblem = value => Encodings.Find((string)value) is null ? "There is no such character set" : null
         };
 
-    public static ConfigDefinition OfPlainText() =>
+    public static ConfigDefinition DefinePlainTextKeys() =>
         [.. Keys(), TimestampKey(Files.TimestampMode.PROCESS_TIME, Files.TimestampMode.FILE_TIME), CharsetKey()];
 
-    public static Encoding? CharsetOf(ConfigValues config) => config.Find(Charset) is { } name ? Encodings.Find(name) : null;
+    public static Encoding? FindCharset(ConfigValues config) => config.Find(Charset) is { } name ? Encodings.Find(name) : null;
 
     public static Func<object, string?> AtLeast(long least) => value =>
     {

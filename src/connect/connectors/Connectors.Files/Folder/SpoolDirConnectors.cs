@@ -16,7 +16,7 @@ public abstract class SpoolDirSourceConnector : SourceConnector
     {
         try
         {
-            _ = CreateFormat(config, SpoolSettings.Of(config, ""));
+            _ = CreateFormat(config, SpoolSettings.FromConfig(config, ""));
             return new([]);
         }
         catch (ConfigException e)
@@ -28,7 +28,7 @@ public abstract class SpoolDirSourceConnector : SourceConnector
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
         _settings = config.Settings;
-        var settings = SpoolSettings.Of(config, context.ConnectorName);
+        var settings = SpoolSettings.FromConfig(config, context.ConnectorName);
         _ = CreateFormat(config, settings);
         if (config.Find(SpoolConfig.Topic) is null or "")
         {
@@ -65,7 +65,7 @@ public abstract class SpoolDirSourceConnector : SourceConnector
     /// True only if finished files stay in the folder. If they are moved or deleted, the task cannot distinguish a finished file that a crash left in
     /// the folder from a file that the user put back to be read again.
     /// </summary>
-    public override bool? IsExactlyOnce(ConfigValues config) => SpoolSettings.Of(config, "").Cleanup == CleanupPolicy.NONE;
+    public override bool? IsExactlyOnce(ConfigValues config) => SpoolSettings.FromConfig(config, "").Cleanup == CleanupPolicy.NONE;
 
     public override void CheckOffset(IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
     {
@@ -102,7 +102,7 @@ public sealed class SpoolDirCsvSourceConnector : SpoolDirSourceConnector
     }
 
     private protected override FileFormat CreateFormat(ConfigValues config, SpoolSettings settings) =>
-        new CsvFormat(CsvSettings.Of(config), SchemaSettings.Of(config, settings.Timestamps), settings.IsTolerant);
+        new CsvFormat(CsvSettings.FromConfig(config), SchemaSettings.FromConfig(config, settings.Timestamps), settings.IsTolerant);
 }
 
 /// <summary>Brings the objects of JSON files into a topic, with a schema.</summary>
@@ -112,21 +112,21 @@ public sealed class SpoolDirJsonSourceConnector : SpoolDirSourceConnector
     public override ConfigDefinition Config { get; } = [.. SpoolConfig.Keys(), .. SchemaConfig.Keys(), SpoolConfig.CharsetKey()];
 
     private protected override FileFormat CreateFormat(ConfigValues config, SpoolSettings settings) =>
-        new JsonFormat(SchemaSettings.Of(config, settings.Timestamps), SpoolConfig.CharsetOf(config), settings.IsTolerant);
+        new JsonFormat(SchemaSettings.FromConfig(config, settings.Timestamps), SpoolConfig.FindCharset(config), settings.IsTolerant);
 }
 
 /// <summary>Brings the values of JSON files into a topic as they are.</summary>
 [Plugin("com.github.jcustenborder.kafka.connect.spooldir.SpoolDirSchemaLessJsonSourceConnector")]
 public sealed class SpoolDirSchemaLessJsonSourceConnector : SpoolDirSourceConnector
 {
-    public override ConfigDefinition Config { get; } = SpoolConfig.OfPlainText();
+    public override ConfigDefinition Config { get; } = SpoolConfig.DefinePlainTextKeys();
 
     /// <summary>Sends each value as JSON text if the converter expects strings, as in configurations written for the Java connector.</summary>
     private protected override FileFormat CreateFormat(ConfigValues config, SpoolSettings settings)
     {
         var converter = config.Settings.GetValueOrDefault("value.converter");
         var expectsStrings = converter is not null && !converter.Contains("Json", StringComparison.Ordinal);
-        return new PlainJsonFormat(SpoolConfig.CharsetOf(config), expectsStrings, settings.IsTolerant);
+        return new PlainJsonFormat(SpoolConfig.FindCharset(config), expectsStrings, settings.IsTolerant);
     }
 }
 
@@ -134,20 +134,20 @@ public sealed class SpoolDirSchemaLessJsonSourceConnector : SpoolDirSourceConnec
 [Plugin("com.github.jcustenborder.kafka.connect.spooldir.SpoolDirLineDelimitedSourceConnector")]
 public sealed class SpoolDirLineDelimitedSourceConnector : SpoolDirSourceConnector
 {
-    public override ConfigDefinition Config { get; } = SpoolConfig.OfPlainText();
+    public override ConfigDefinition Config { get; } = SpoolConfig.DefinePlainTextKeys();
 
     private protected override FileFormat CreateFormat(ConfigValues config, SpoolSettings settings) =>
-        new LineFormat(SpoolConfig.CharsetOf(config), settings.IsTolerant);
+        new LineFormat(SpoolConfig.FindCharset(config), settings.IsTolerant);
 }
 
 /// <summary>Brings the entries of logs in the W3C Extended Log File Format into a topic.</summary>
 [Plugin("com.github.jcustenborder.kafka.connect.spooldir.elf.SpoolDirELFSourceConnector")]
 public sealed class SpoolDirElfSourceConnector : SpoolDirSourceConnector
 {
-    public override ConfigDefinition Config { get; } = SpoolConfig.OfPlainText();
+    public override ConfigDefinition Config { get; } = SpoolConfig.DefinePlainTextKeys();
 
     private protected override FileFormat CreateFormat(ConfigValues config, SpoolSettings settings) =>
-        new ElfFormat(SpoolConfig.CharsetOf(config), settings.IsTolerant);
+        new ElfFormat(SpoolConfig.FindCharset(config), settings.IsTolerant);
 }
 
 /// <summary>Brings the values of Avro container files into a topic.</summary>

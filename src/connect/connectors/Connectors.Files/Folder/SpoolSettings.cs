@@ -17,7 +17,7 @@ internal sealed record SpoolSettings(
     TimeSpan? MinimumAge,
     bool IsTolerant)
 {
-    private static readonly TimeSpan UsualAge = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan DefaultMinimumAge = TimeSpan.FromSeconds(2);
 
     public required int BatchSize { get; init; }
 
@@ -45,13 +45,13 @@ internal sealed record SpoolSettings(
     public bool FinishesInPlace { get; private init; }
 
     /// <summary>Whether the error folder is the input folder. Bad files then stay in place, because a moved file would be read again.</summary>
-    public bool RejectsInPlace => RealPathOf(Error) == RealPathOf(Input);
+    public bool RejectsInPlace => ResolveLinks(Error) == ResolveLinks(Input);
 
-    public TimeSpan AgeToRead => MinimumAge ?? UsualAge;
+    public TimeSpan AgeToRead => MinimumAge ?? DefaultMinimumAge;
 
     public bool MovesFiles => Cleanup is CleanupPolicy.MOVE or CleanupPolicy.MOVEBYDATE;
 
-    public static SpoolSettings Of(ConfigValues config, string connector)
+    public static SpoolSettings FromConfig(ConfigValues config, string connector)
     {
         var input = Path.TrimEndingDirectorySeparator(Path.GetFullPath(config.GetString(SpoolConfig.Input)));
         var topic = FindNonEmpty(SpoolConfig.Topic) ?? connector;
@@ -81,7 +81,7 @@ internal sealed record SpoolSettings(
             CleanupPolicy.MOVEBYDATE => settings.WalksFolders,
             _ => false,
         };
-        if (wouldListMovedFiles && RealPathOf(finished) == RealPathOf(input))
+        if (wouldListMovedFiles && ResolveLinks(finished) == ResolveLinks(input))
         {
             return settings with { Cleanup = CleanupPolicy.NONE, FinishesInPlace = true };
         }
@@ -106,20 +106,20 @@ internal sealed record SpoolSettings(
     }
 
     /// <summary>A folder's path with symbolic links resolved.</summary>
-    private static string RealPathOf(string folder)
+    private static string ResolveLinks(string folder)
     {
         if (Path.GetDirectoryName(folder) is not { } parent)
         {
             return folder;
         }
 
-        var directory = new DirectoryInfo(Path.Combine(RealPathOf(parent), Path.GetFileName(folder)));
+        var directory = new DirectoryInfo(Path.Combine(ResolveLinks(parent), Path.GetFileName(folder)));
         if (!directory.Exists || directory.LinkTarget is null)
         {
             return directory.FullName;
         }
 
         var target = directory.ResolveLinkTarget(returnFinalTarget: true)!;
-        return RealPathOf(Path.TrimEndingDirectorySeparator(target.FullName));
+        return ResolveLinks(Path.TrimEndingDirectorySeparator(target.FullName));
     }
 }

@@ -7,32 +7,32 @@ namespace Milena.Connectors.Files;
 /// <summary>Reads the files of a folder one after the other. Each is moved or deleted when all of its records are in the topic.</summary>
 internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFormat> createFormat) : SourceTask
 {
-    private const int MaxBytesAtOnce = 8 << 20;
+    private const int MaxBatchBytes = 8 << 20;
 
     /// <summary>
     /// A file that seems bad may only be incomplete, because it is still being copied. It is rejected when it has been unchanged for this long.
     /// </summary>
-    private static readonly TimeSpan Suspicion = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan EmptyFileAge = TimeSpan.FromMinutes(1);
 
     private readonly FileStates _states = new();
-    private readonly Queue<(FoundFile File, long Sent)> _finished = [];
-    private readonly Queue<FoundFile> _found = [];
+    private readonly Queue<(FoundFile File, long Sent)> _finishedFiles = [];
+    private readonly Queue<FoundFile> _filesToRead = [];
     private ISourceTaskContext _context = null!;
     private SpoolSettings _settings = null!;
     private FileFormat _format = null!;
     private InputFolder _folder = null!;
     private FileCleanup _cleanup = null!;
     private FileNotes _notes = null!;
-    private FileRecordCursor? _reading;
+    private FileRecordCursor? _cursor;
     private string? _folderNote;
     private TimeSpan _listingTime;
-    private string? _rejected;
+    private string? _reportedRejectedFile;
     private bool _mayHaveRejected = true;
     private bool _isPrepared;
-    private long _sent;
-    private long _arrived;
+    private long _sentCount;
+    private long _arrivedCount;
 
     /// <summary>The clock by which the age of files is judged.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;
@@ -42,7 +42,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
     public override Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
         _context = context;
-        _settings = SpoolSettings.Of(config, context.ConnectorName);
+        _settings = SpoolSettings.FromConfig(config, context.ConnectorName);
         _format = createFormat(config, _settings);
         _format.Start(context);
         _folder = new InputFolder(_settings, _format.Endings);
@@ -53,11 +53,11 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
-        while (_reading is not null || await FindNextAsync(cancellation))
+        while (_cursor is not null || await TryOpenNextFileAsync(cancellation))
         {
             cancellation.ThrowIfCancellationRequested();
-            var records = Read();
-            _sent += records.Count;
+            var records = ReadBatch();
+            _sentCount += records.Count;
             CleanUpFinishedFiles();
             if (records.Count > 0)
             {
@@ -74,29 +74,29 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
 
     public override ValueTask ArrivedAsync(IReadOnlyList<SourceRecord> records, CancellationToken cancellation)
     {
-        _arrived += records.Count;
+        _arrivedCount += records.Count;
         CleanUpFinishedFiles();
         return ValueTask.CompletedTask;
     }
 
     public override ValueTask DisposeAsync()
     {
-        _reading?.Dispose();
+        _cursor?.Dispose();
         return base.DisposeAsync();
     }
 
     /// <returns>False if there is no file to read now.</returns>
-    private async ValueTask<bool> FindNextAsync(CancellationToken cancellation)
+    private async ValueTask<bool> TryOpenNextFileAsync(CancellationToken cancellation)
     {
-        if (_found.Count == 0 && !Check())
+        if (_filesToRead.Count == 0 && !TryFindFiles())
         {
             return false;
         }
 
-        while (_found.TryDequeue(out var file))
+        while (_filesToRead.TryDequeue(out var file))
         {
             cancellation.ThrowIfCancellationRequested();
-            if (await OpenAsync(file, cancellation))
+            if (await TryOpenFileAsync(file, cancellation))
             {
                 return true;
             }
@@ -105,7 +105,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         return false;
     }
 
-    private bool Check()
+    private bool TryFindFiles()
     {
         var startTimestamp = Stopwatch.GetTimestamp();
         try
@@ -116,13 +116,13 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
                 _isPrepared = true;
             }
 
-            ReportRejected();
+            ReportRejectedFiles();
             var files = _folder.List();
-            _states.Keep(files);
+            _states.RetainOnly(files);
             var now = Now;
-            foreach (var file in files.Where(file => IsOld(file, now) && _states.MayRead(file, Time.GetTimestamp())))
+            foreach (var file in files.Where(file => IsOldEnough(file, now) && _states.MayRead(file, Time.GetTimestamp())))
             {
-                _found.Enqueue(file);
+                _filesToRead.Enqueue(file);
             }
 
             _listingTime = Stopwatch.GetElapsedTime(startTimestamp);
@@ -132,8 +132,8 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
                 notice = $"Files such as {name} are passed over: {SpoolConfig.Pattern} decides.";
             }
 
-            ReportFolder(notice);
-            return _found.Count > 0;
+            ReportFolderStatus(notice);
+            return _filesToRead.Count > 0;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -147,7 +147,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
     /// Reports that the error folder has files, from the task's start until that folder is empty. This notice is needed because the notices about
     /// single refused files are lost when the node restarts.
     /// </summary>
-    private void ReportRejected()
+    private void ReportRejectedFiles()
     {
         if (!_mayHaveRejected)
         {
@@ -159,13 +159,13 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         {
             _context.ReportStatus("refused", null);
         }
-        else if (name != _rejected)
+        else if (name != _reportedRejectedFile)
         {
             _context.ReportStatus("refused", $"Refused files, such as {name}, lie in {_settings.Error}.");
         }
 
         _mayHaveRejected = name is not null;
-        _rejected = name;
+        _reportedRejectedFile = name;
     }
 
     private string? FindRejectedFile()
@@ -180,7 +180,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         return Path.GetFileName(Directory.EnumerateFiles(_settings.Error, "*", options).FirstOrDefault());
     }
 
-    private void ReportFolder(string? sentence)
+    private void ReportFolderStatus(string? sentence)
     {
         if (sentence != _folderNote)
         {
@@ -190,7 +190,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
     }
 
     /// <summary>Whether a file is old enough to read. A time far in the future counts as old: it comes from another machine's clock.</summary>
-    private bool IsOld(FoundFile file, DateTime now)
+    private bool IsOldEnough(FoundFile file, DateTime now)
     {
         var age = (now - file.Modified).Duration();
         if (file.Length == 0 && age < EmptyFileAge)
@@ -201,10 +201,10 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         return age >= _settings.AgeToRead;
     }
 
-    private async ValueTask<bool> OpenAsync(FoundFile found, CancellationToken cancellation)
+    private async ValueTask<bool> TryOpenFileAsync(FoundFile found, CancellationToken cancellation)
     {
         OpenedFile? file = null;
-        var offset = _states.PlaceOf(found.Name);
+        var offset = _states.FindOffset(found.Name);
         try
         {
             file = new OpenedFile(found);
@@ -226,14 +226,14 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
             var start = RestoreProgress(file, offset);
             file.MayBeDamaged = start > 0 || _settings.IsTolerant;
             _notes.Report(found.Name, null);
-            _reading = new FileRecordCursor(file, _format.Open(file, _notes, cancellation), partition, _settings, start);
+            _cursor = new FileRecordCursor(file, _format.Open(file, _notes, cancellation), partition, _settings, start);
             return true;
         }
         catch (Exception e) when (e is DataException or InvalidDataException)
         {
             var badFile = file!.Found;
             file.Dispose();
-            Reject(badFile, offset, e);
+            RejectFile(badFile, offset, e);
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
@@ -243,7 +243,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         {
             file?.Dispose();
             _notes.Report(found.Name, $"The file cannot be read, and is tried again: {e.Message}");
-            _states.Postpone(found, offset, GetTimestampAfter(Suspicion));
+            _states.Postpone(found, offset, GetTimestampAfter(GracePeriod));
         }
         catch
         {
@@ -263,7 +263,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
             return 0;
         }
 
-        var start = StartAfter(offset, file);
+        var start = CountRecordsToSkip(offset, file);
         file.Passed = Math.Max(start, offset.Passed);
         if (start > 0)
         {
@@ -283,32 +283,32 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
             return true;
         }
 
-        return offset.Length <= file.Found.Length && offset.Print == file.FingerprintOf(offset.Length);
+        return offset.Length <= file.Found.Length && offset.Print == file.ComputeFingerprint(offset.Length);
     }
 
     /// <summary>
     /// How many records to skip. A program that buffers its output may stop in the middle of a line and continue much later. That line is then sent
     /// again, whole.
     /// </summary>
-    private long StartAfter(FileOffset offset, OpenedFile file)
+    private long CountRecordsToSkip(FileOffset offset, OpenedFile file)
     {
         var wasLastLineIncomplete = offset is { IsAtEnd: true, Offset: > 0 }
             && _format.HasLines
-            && file.HasLineAcross(offset.Length);
+            && file.IsWithinLine(offset.Length);
         return wasLastLineIncomplete ? offset.Offset - 1 : offset.Offset;
     }
 
-    private List<SourceRecord> Read()
+    private List<SourceRecord> ReadBatch()
     {
-        var cursor = _reading!;
+        var cursor = _cursor!;
         var records = new List<SourceRecord>();
         try
         {
-            while (records.Count < _settings.BatchSize && cursor.TakenBytes < MaxBytesAtOnce)
+            while (records.Count < _settings.BatchSize && cursor.TakenBytes < MaxBatchBytes)
             {
                 if (!cursor.TryRead(records))
                 {
-                    End(cursor, records);
+                    FinishFile(cursor, records);
                     return records;
                 }
             }
@@ -317,20 +317,20 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         }
         catch (Exception e) when (e is DataException or InvalidDataException)
         {
-            Close();
-            Reject(cursor.File.Found, cursor.Place, e);
+            CloseFile();
+            RejectFile(cursor.File.Found, cursor.Place, e);
         }
         catch (IOException e)
         {
-            Close();
+            CloseFile();
             _notes.Report(cursor.File.Name, $"The file cannot be read on, and is tried again: {e.Message}");
-            _states.Postpone(cursor.File.Found, cursor.Place, GetTimestampAfter(Suspicion));
+            _states.Postpone(cursor.File.Found, cursor.Place, GetTimestampAfter(GracePeriod));
         }
 
         return records;
     }
 
-    private void End(FileRecordCursor cursor, List<SourceRecord> records)
+    private void FinishFile(FileRecordCursor cursor, List<SourceRecord> records)
     {
         var file = cursor.File.Found;
         if (cursor.File.HasChanged())
@@ -345,25 +345,25 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
             _states.Finish(file, cursor.Place with { IsFinished = staysInPlace });
             if (!staysInPlace)
             {
-                _finished.Enqueue((file, _sent + records.Count));
+                _finishedFiles.Enqueue((file, _sentCount + records.Count));
             }
         }
 
-        Close();
+        CloseFile();
     }
 
-    private void Close()
+    private void CloseFile()
     {
-        _reading!.Dispose();
-        _reading = null;
+        _cursor!.Dispose();
+        _cursor = null;
     }
 
     /// <summary>Moves or deletes the files whose records have all arrived.</summary>
     private void CleanUpFinishedFiles()
     {
-        while (_finished.TryPeek(out var next) && next.Sent <= _arrived)
+        while (_finishedFiles.TryPeek(out var next) && next.Sent <= _arrivedCount)
         {
-            _finished.Dequeue();
+            _finishedFiles.Dequeue();
             try
             {
                 // A file that has grown or was replaced stays, and the next listing finds it.
@@ -382,13 +382,13 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
 
     private long GetTimestampAfter(TimeSpan delay) => Time.GetTimestamp() + (long)(delay.TotalSeconds * Time.TimestampFrequency);
 
-    private void Reject(FoundFile file, FileOffset? offset, Exception cause)
+    private void RejectFile(FoundFile file, FileOffset? offset, Exception cause)
     {
         var now = Now;
-        if (_settings.MinimumAge != TimeSpan.Zero && (now - file.Modified).Duration() < Suspicion)
+        if (_settings.MinimumAge != TimeSpan.Zero && (now - file.Modified).Duration() < GracePeriod)
         {
             _notes.Report(file.Name, $"{cause.Message} The file is new, and is tried again.");
-            _states.Postpone(file, offset, GetTimestampAfter(file.Modified + Suspicion - now));
+            _states.Postpone(file, offset, GetTimestampAfter(file.Modified + GracePeriod - now));
             return;
         }
 

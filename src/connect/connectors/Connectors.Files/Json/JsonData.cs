@@ -15,17 +15,17 @@ internal sealed class JsonData(DateNotations dates, RoundedNumbers? rounded = nu
     private const long MaxEpochMilliseconds = 62_000_000_000_000;
 
     /// <summary>The fields of the schema that some object had.</summary>
-    private readonly HashSet<Field> _present = new(ReferenceEqualityComparer.Instance);
+    private readonly HashSet<Field> _presentFields = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>
     /// For each field that no object has had so far: a JSON property that the schema lacks, and that may be this field under another name.
     /// </summary>
-    private readonly Dictionary<Field, string> _unread = new(ReferenceEqualityComparer.Instance);
+    private readonly Dictionary<Field, string> _unreadProperties = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>A notice about fields that may have another name in the file, as far as it has been read.</summary>
-    public IEnumerable<string> Warnings()
+    public IEnumerable<string> GetWarnings()
     {
-        var missing = _unread.Where(pair => !_present.Contains(pair.Key)).ToList();
+        var missing = _unreadProperties.Where(pair => !_presentFields.Contains(pair.Key)).ToList();
         if (missing.Count > 0)
         {
             var fields = FieldNames.List([.. missing.Select(pair => pair.Key.Name)]);
@@ -36,10 +36,10 @@ internal sealed class JsonData(DateNotations dates, RoundedNumbers? rounded = nu
     }
 
     /// <summary>Reads a value without a schema, as dictionaries, lists, strings, numbers and booleans.</summary>
-    public static object? ReadPlain(JsonElement json, RoundedNumbers rounded) => json.ValueKind switch
+    public static object? ReadSchemaless(JsonElement json, RoundedNumbers rounded) => json.ValueKind switch
     {
-        JsonValueKind.Object => ReadMap(json, member => ReadPlain(member, rounded)),
-        JsonValueKind.Array => json.EnumerateArray().Select(item => ReadPlain(item, rounded)).ToList(),
+        JsonValueKind.Object => ReadMap(json, member => ReadSchemaless(member, rounded)),
+        JsonValueKind.Array => json.EnumerateArray().Select(item => ReadSchemaless(item, rounded)).ToList(),
         JsonValueKind.String => json.GetString(),
         JsonValueKind.Number when json.TryGetInt64(out var whole) => whole,
         JsonValueKind.Number => ReadWideOrFractionalNumber(json, rounded),
@@ -69,7 +69,7 @@ internal sealed class JsonData(DateNotations dates, RoundedNumbers? rounded = nu
             (LogicalTypes.Time, _, JsonValueKind.String) => ReadTimeOfDay(),
             (LogicalTypes.Decimal, _, _) => ReadDecimal(),
             (_, SchemaType.String, JsonValueKind.String) => json.GetString(),
-            (_, SchemaType.String, _) => TextOf(json),
+            (_, SchemaType.String, _) => ToCompactJson(json),
             (_, SchemaType.Boolean, JsonValueKind.True or JsonValueKind.False) => json.GetBoolean(),
             (_, SchemaType.Int8, _) => checked((sbyte)ReadInteger(sbyte.MinValue, sbyte.MaxValue)),
             (_, SchemaType.Int16, _) => checked((short)ReadInteger(short.MinValue, short.MaxValue)),
@@ -173,7 +173,7 @@ internal sealed class JsonData(DateNotations dates, RoundedNumbers? rounded = nu
     }
 
     /// <summary>The JSON on one line.</summary>
-    public static string TextOf(JsonElement json)
+    public static string ToCompactJson(JsonElement json)
     {
         using var text = new MemoryStream();
         using (var writer =
@@ -215,7 +215,7 @@ internal sealed class JsonData(DateNotations dates, RoundedNumbers? rounded = nu
         {
             if (json.TryGetProperty(field.Name, out var inner))
             {
-                _present.Add(field);
+                _presentFields.Add(field);
                 if (Read(field.Schema, inner, $"'{field.Name}'") is { } fieldValue)
                 {
                     value[field.Name] = fieldValue;
@@ -225,12 +225,12 @@ internal sealed class JsonData(DateNotations dates, RoundedNumbers? rounded = nu
             {
                 throw new DataException($"{place} has no field '{field.Name}', which {SchemaConfig.Value} requires.");
             }
-            else if (!_present.Contains(field) && !_unread.ContainsKey(field))
+            else if (!_presentFields.Contains(field) && !_unreadProperties.ContainsKey(field))
             {
                 var unread = json.EnumerateObject().Select(property => property.Name).Where(name => schema.FieldOf(name) is null);
                 if (unread.MaxBy(name => FieldNames.AreAlike(name, field.Name)) is { } likeliest)
                 {
-                    _unread[field] = likeliest;
+                    _unreadProperties[field] = likeliest;
                 }
             }
         }

@@ -14,12 +14,12 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
         var encoding = Charsets.Of(file, charset, notes, out var notices, cancellation);
         var inferenceNotes = isTolerant ? null : notes;
         var value = schemas.Value
-            ?? Guess(file, encoding, new BadRecords(file, inferenceNotes, isTolerant, notices), cancellation);
-        var key = schemas.KeyOf(value);
-        var clock = RecordClock.Of(schemas, value);
+            ?? InferSchema(file, encoding, new BadRecords(file, inferenceNotes, isTolerant, notices), cancellation);
+        var key = schemas.ResolveKeySchema(value);
+        var clock = RecordClock.Create(schemas, value);
         var rounded = new RoundedNumbers();
         var data = new JsonData(schemas.Dates, schemas.Value is null ? rounded : null);
-        var warnings = notices.Concat(data.Warnings()).Concat(rounded.Warnings());
+        var warnings = notices.Concat(data.GetWarnings()).Concat(rounded.GetWarnings());
         var mayHaveBadRecords = schemas.Value is not null || clock is not null;
         if (!isTolerant && mayHaveBadRecords)
         {
@@ -40,17 +40,17 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
             using var document = JsonDocument.Parse(json, PlainJsonFormat.Lenient);
             if (document.RootElement.ValueKind != JsonValueKind.Object)
             {
-                throw NoObject();
+                throw CreateNotAnObjectError();
             }
 
             var fields = (Struct)data.Read(value, document.RootElement, "The object")!;
-            return new FileRecord(number, json.Length, value, fields, key, SchemaSettings.KeyOf(key, fields), clock?.Read(fields));
+            return new FileRecord(number, json.Length, value, fields, key, SchemaSettings.ExtractKey(key, fields), clock?.Read(fields));
         }
     }
 
-    private static DataException NoObject() => new("This is no object. SpoolDirSchemaLessJsonSourceConnector reads values of any kind.");
+    private static DataException CreateNotAnObjectError() => new("This is no object. SpoolDirSchemaLessJsonSourceConnector reads values of any kind.");
 
-    private Schema Guess(OpenedFile file, Encoding encoding, BadRecords badRecords, CancellationToken cancellation)
+    private Schema InferSchema(OpenedFile file, Encoding encoding, BadRecords badRecords, CancellationToken cancellation)
     {
         var guess = new JsonGuess();
         var fieldCount = 0;
@@ -67,7 +67,7 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
             using var document = JsonDocument.Parse(json, PlainJsonFormat.Lenient);
             if (document.RootElement.ValueKind != JsonValueKind.Object)
             {
-                throw NoObject();
+                throw CreateNotAnObjectError();
             }
 
             guess.Add(document.RootElement, ref fieldCount);
@@ -106,13 +106,13 @@ internal sealed class PlainJsonFormat(Encoding? charset, bool areTexts, bool isT
             using var document = JsonDocument.Parse(json, Lenient);
             if (areTexts)
             {
-                return new FileRecord(number, json.Length, Schema.String, JsonData.TextOf(document.RootElement));
+                return new FileRecord(number, json.Length, Schema.String, JsonData.ToCompactJson(document.RootElement));
             }
 
-            return new FileRecord(number, json.Length, null, JsonData.ReadPlain(document.RootElement, rounded));
+            return new FileRecord(number, json.Length, null, JsonData.ReadSchemaless(document.RootElement, rounded));
         }
 
         JsonRecordReader CreateReader(Func<long, ReadOnlyMemory<byte>, FileRecord> createRecord) =>
-            new(file, encoding, new BadRecords(file, notes, isTolerant, notices.Concat(rounded.Warnings())), createRecord);
+            new(file, encoding, new BadRecords(file, notes, isTolerant, notices.Concat(rounded.GetWarnings())), createRecord);
     }
 }

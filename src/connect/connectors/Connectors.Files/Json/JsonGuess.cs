@@ -41,7 +41,7 @@ internal sealed class JsonGuess
                 _kinds |= Kinds.Boolean;
                 break;
             case JsonValueKind.Number:
-                _kinds |= KindOf(NumberNotation.ShapesOf(JsonMarshal.GetRawUtf8Value(value)));
+                _kinds |= ClassifyNumber(NumberNotation.GetShapes(JsonMarshal.GetRawUtf8Value(value)));
                 break;
             case JsonValueKind.Array:
                 _kinds |= Kinds.Array;
@@ -81,7 +81,7 @@ internal sealed class JsonGuess
         var fields = new List<Field>();
         foreach (var (fieldName, guess) in _fields)
         {
-            var schema = types == FieldTypes.None ? Schema.String.Optional() : guess.TypeOf($"{name}.{fieldName}");
+            var schema = types == FieldTypes.None ? Schema.String.Optional() : guess.InferSchema($"{name}.{fieldName}");
             fields.Add(new Field(fieldName, schema));
         }
 
@@ -89,7 +89,7 @@ internal sealed class JsonGuess
     }
 
     /// <summary>A number that would lose digits becomes a string.</summary>
-    private static Kinds KindOf(NumberShapes shapes) => (shapes & (NumberShapes.Whole | NumberShapes.Point)) switch
+    private static Kinds ClassifyNumber(NumberShapes shapes) => (shapes & (NumberShapes.Whole | NumberShapes.Point)) switch
     {
         NumberShapes.Whole | NumberShapes.Point => Kinds.Whole,
         NumberShapes.Whole => Kinds.Long,
@@ -98,13 +98,13 @@ internal sealed class JsonGuess
     };
 
     /// <summary>A field with values of several types becomes a string that holds their JSON.</summary>
-    private Schema TypeOf(string name) => (_kinds switch
+    private Schema InferSchema(string name) => (_kinds switch
     {
         Kinds.Boolean => Schema.Boolean,
         Kinds.Whole or Kinds.Long or (Kinds.Whole | Kinds.Long) => Schema.Int64,
         Kinds.Number or (Kinds.Number | Kinds.Whole) => Schema.Float64,
         Kinds.Object when _fields.Count > 0 => ToStruct(name, FieldTypes.All),
-        Kinds.Array => Schema.OfArray(_element!.TypeOf(name)),
+        Kinds.Array => Schema.OfArray(_element!.InferSchema(name)),
         _ => Schema.String,
     }).Optional();
 }

@@ -10,16 +10,16 @@ internal sealed partial class JsonRecordReader(
     OpenedFile file, Encoding encoding, BadRecords badRecords, Func<long, ReadOnlyMemory<byte>, FileRecord> make) : RecordReader
 {
     private readonly JsonSplitter _values = new(Charsets.OpenText(file, encoding), file.Rules);
-    private long _number;
-    private long _readBefore;
+    private long _recordNumber;
+    private long _recordsToSkip;
 
-    public override void Skip(long count) => _readBefore = count;
+    public override void Skip(long count) => _recordsToSkip = count;
 
     public override bool TryRead(out FileRecord record)
     {
         while (true)
         {
-            _number++;
+            _recordNumber++;
             try
             {
                 if (!_values.TryRead(out var json))
@@ -29,20 +29,20 @@ internal sealed partial class JsonRecordReader(
                     return false;
                 }
 
-                if (_number > _readBefore)
+                if (_recordNumber > _recordsToSkip)
                 {
-                    record = Make(json);
+                    record = CreateRecord(json);
                     return true;
                 }
 
                 if (badRecords.ChecksSkipped)
                 {
-                    Make(json);
+                    CreateRecord(json);
                 }
             }
             catch (DataException e)
             {
-                badRecords.Add(new DataException($"{file.Name}, {e.Message}", e), _number);
+                badRecords.Add(new DataException($"{file.Name}, {e.Message}", e), _recordNumber);
             }
         }
     }
@@ -53,7 +53,7 @@ internal sealed partial class JsonRecordReader(
     /// Replaces each escaped half of a surrogate pair that stands alone with U+FFFD, because .NET refuses it. Programs write such halves when they
     /// cut a text within an emoji.
     /// </summary>
-    private static ReadOnlyMemory<byte> WithoutHalfCharacters(ReadOnlyMemory<byte> json)
+    private static ReadOnlyMemory<byte> ReplaceLoneSurrogates(ReadOnlyMemory<byte> json)
     {
         if (json.Span.IndexOf("\\u"u8) < 0)
         {
@@ -79,11 +79,11 @@ internal sealed partial class JsonRecordReader(
         return $"Comments are no JSON, and are left out. The first is in line {line}.";
     }
 
-    private FileRecord Make(ReadOnlyMemory<byte> json)
+    private FileRecord CreateRecord(ReadOnlyMemory<byte> json)
     {
         try
         {
-            return make(_number, WithoutHalfCharacters(json));
+            return make(_recordNumber, ReplaceLoneSurrogates(json));
         }
         catch (DataException e)
         {

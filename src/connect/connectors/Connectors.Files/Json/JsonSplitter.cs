@@ -10,13 +10,13 @@ namespace Milena.Connectors.Files;
 /// <param name="text">The text, in UTF-8.</param>
 internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposable
 {
-    private const int FirstBuffer = 64 << 10;
+    private const int InitialBufferSize = 64 << 10;
     private const int MaxValueLength = 64 << 20;
     private const byte RecordSeparator = 0x1E;
 
     private static readonly JsonReaderOptions Lenient = new() { CommentHandling = JsonCommentHandling.Allow, AllowTrailingCommas = true };
 
-    private byte[] _buffer = new byte[FirstBuffer];
+    private byte[] _buffer = new byte[InitialBufferSize];
     private int _start;
     private int _end;
     private bool _isAtEnd;
@@ -39,11 +39,11 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
         value = default;
         while (true)
         {
-            if (!SkipBetween())
+            if (!TrySkipToNextValue())
             {
                 if (_isInArray)
                 {
-                    throw Break("The array does not end");
+                    throw SkipMalformedValue("The array does not end");
                 }
 
                 return false;
@@ -51,9 +51,9 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
 
             // A comment is passed over like white space, so that an array may begin or end behind it.
             var isComment = _buffer[_start] == '/' && rules != ReadingRules.First;
-            var length = Measure(isComment);
+            var length = BufferNextValue(isComment);
             value = _buffer.AsMemory(_start, length);
-            Take(length);
+            Consume(length);
             if (!isComment)
             {
                 return true;
@@ -65,18 +65,18 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
 
     /// <summary>Reads until the next value or comment is whole in the buffer.</summary>
     /// <returns>Its length in bytes.</returns>
-    private int Measure(bool isComment)
+    private int BufferNextValue(bool isComment)
     {
         while (true)
         {
             int length;
             try
             {
-                length = LengthInBuffer(isComment);
+                length = MeasureBufferedValue(isComment);
             }
             catch (JsonException e)
             {
-                throw Break(ReasonOf(e));
+                throw SkipMalformedValue(GetMessageWithoutPosition(e));
             }
 
             if (length > 0)
@@ -86,23 +86,23 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
 
             if (_isAtEnd)
             {
-                throw Break("The value does not end");
+                throw SkipMalformedValue("The value does not end");
             }
 
             if (_end - _start >= MaxValueLength)
             {
-                throw Break($"The value is longer than {MaxValueLength} bytes");
+                throw SkipMalformedValue($"The value is longer than {MaxValueLength} bytes");
             }
 
-            Fill();
+            TryFillBuffer();
         }
     }
 
     /// <summary>Removes the position from .NET's message: it counts from the start of the value, not of the file.</summary>
-    private static string ReasonOf(JsonException e) => e.Message.Split(" LineNumber:")[0].TrimEnd('.', ' ');
+    private static string GetMessageWithoutPosition(JsonException e) => e.Message.Split(" LineNumber:")[0].TrimEnd('.', ' ');
 
     /// <returns>0 if the buffer does not hold the whole value or comment.</returns>
-    private int LengthInBuffer(bool isComment)
+    private int MeasureBufferedValue(bool isComment)
     {
         var reader = new Utf8JsonReader(_buffer.AsSpan(_start, _end - _start), _isAtEnd, new JsonReaderState(Lenient));
         while (reader.Read())
@@ -125,11 +125,11 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
     }
 
     /// <returns>False at the end of the input.</returns>
-    private bool SkipBetween()
+    private bool TrySkipToNextValue()
     {
         while (true)
         {
-            if (_start == _end && !Fill())
+            if (_start == _end && !TryFillBuffer())
             {
                 return false;
             }
@@ -148,11 +148,11 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
                     return true;
             }
 
-            Take(1);
+            Consume(1);
         }
     }
 
-    private void Take(int length)
+    private void Consume(int length)
     {
         var consumed = _buffer.AsSpan(_start, length);
         var lines = consumed.Count((byte)'\n');
@@ -170,7 +170,7 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
     /// Skips a malformed value. If each line has its own value, reading continues with the next line. Otherwise it ends, because parts of a value
     /// could be mistaken for whole values.
     /// </summary>
-    private DataException Break(string reason)
+    private DataException SkipMalformedValue(string reason)
     {
         var problem = new DataException($"line {Line}: {reason}.");
         var canContinue = !_isInArray && _isAtLineStart;
@@ -193,19 +193,19 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
             var lineBreak = _buffer.AsSpan(_start, _end - _start).IndexOf((byte)'\n');
             if (lineBreak >= 0)
             {
-                Take(lineBreak + 1);
+                Consume(lineBreak + 1);
                 return true;
             }
 
             _start = _end;
         }
-        while (Fill());
+        while (TryFillBuffer());
 
         return false;
     }
 
     /// <returns>False at the end of the input.</returns>
-    private bool Fill()
+    private bool TryFillBuffer()
     {
         if (_isAtEnd)
         {

@@ -8,7 +8,7 @@ internal sealed class RoundedNumbers
 {
     private Example? _first;
 
-    public IEnumerable<string> Warnings()
+    public IEnumerable<string> GetWarnings()
     {
         if (_first is not null)
         {
@@ -29,7 +29,7 @@ internal sealed class RoundedNumbers
             return value;
         }
 
-        var keepsDigits = double.IsNormal(value) && NumberNotation.ShapesOf(text).HasFlag(NumberShapes.Point);
+        var keepsDigits = double.IsNormal(value) && NumberNotation.GetShapes(text).HasFlag(NumberShapes.Point);
         if (!keepsDigits)
         {
             _first = Example.Of(text, 0);

@@ -11,14 +11,14 @@ internal sealed class FileHead
     private const int MaxBytes = 4096;
 
     private readonly byte[] _bytes;
-    private string? _whole;
+    private string? _fullFingerprint;
 
     private FileHead(byte[] bytes) => _bytes = bytes;
 
     /// <summary>UTF-16 or UTF-32, if the file is in one of them.</summary>
     public Encoding? WideEncoding => Encodings.FindWide(_bytes);
 
-    public static FileHead Of(SafeFileHandle file)
+    public static FileHead Read(SafeFileHandle file)
     {
         var bytes = new byte[MaxBytes];
         var count = RandomAccess.Read(file, bytes, 0);
@@ -26,16 +26,16 @@ internal sealed class FileHead
     }
 
     /// <summary>A fingerprint of these bytes, up to a position in the file.</summary>
-    public string PrintBefore(long position)
+    public string GetFingerprintBefore(long position)
     {
         if (position < _bytes.Length)
         {
-            return FingerprintOf(_bytes.AsSpan(0, (int)position));
+            return ComputeFingerprint(_bytes.AsSpan(0, (int)position));
         }
 
-        _whole ??= FingerprintOf(_bytes);
-        return _whole;
+        _fullFingerprint ??= ComputeFingerprint(_bytes);
+        return _fullFingerprint;
     }
 
-    private static string FingerprintOf(ReadOnlySpan<byte> bytes) => Convert.ToHexStringLower(SHA256.HashData(bytes).AsSpan(0, 8));
+    private static string ComputeFingerprint(ReadOnlySpan<byte> bytes) => Convert.ToHexStringLower(SHA256.HashData(bytes).AsSpan(0, 8));
 }

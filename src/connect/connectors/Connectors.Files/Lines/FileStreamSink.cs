@@ -33,7 +33,7 @@ internal sealed class FileStreamSinkTask : SinkTask
     private const int BufferBytes = 64 << 10;
 
     /// <summary>A lock for each file. Several tasks append to the same file, and each must seek to its end and write in one step.</summary>
-    private static readonly ConcurrentDictionary<string, Lock> Turns = [];
+    private static readonly ConcurrentDictionary<string, Lock> LocksByPath = [];
 
     private Lock _mutex = new();
     private FileStream? _file;
@@ -41,7 +41,7 @@ internal sealed class FileStreamSinkTask : SinkTask
     public override Task StartAsync(ISinkTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
         var path = Path.GetFullPath(config.GetString(FileStreamSinkConnector.File));
-        _mutex = Turns.GetOrAdd(path, _ => new Lock());
+        _mutex = LocksByPath.GetOrAdd(path, _ => new Lock());
         _file = new FileStream(path, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
         lock (_mutex)
         {

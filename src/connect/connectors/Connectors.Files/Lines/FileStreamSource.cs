@@ -66,7 +66,7 @@ internal sealed class FileStreamSourceTask : SourceTask
 {
     private const int MaxLineBytes = 64 << 20;
 
-    private static readonly TimeSpan CheckAgain = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     private ISourceTaskContext _context = null!;
     private Dictionary<string, object?> _partition = [];
@@ -78,7 +78,7 @@ internal sealed class FileStreamSourceTask : SourceTask
     private bool _hasReportedEncoding;
 
     /// <summary>How far the file has been read, and the fingerprint of its first bytes. An offset that a user has set has no fingerprint.</summary>
-    private (long Position, string? Print) _read;
+    private (long Position, string? Print) _progress;
 
     public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
@@ -88,21 +88,21 @@ internal sealed class FileStreamSourceTask : SourceTask
         _batchSize = config.GetInt(FileStreamSourceConnector.BatchSize);
         _partition = new Dictionary<string, object?> { [FileStreamSourceConnector.Name] = _path };
         var offset = await context.FindOffsetAsync(_partition, cancellation);
-        _read.Position = offset?.GetValueOrDefault(LineOffset.Key) as long? ?? 0;
-        _read.Print = offset?.GetValueOrDefault(LineOffset.PrintKey) as string;
+        _progress.Position = offset?.GetValueOrDefault(LineOffset.Key) as long? ?? 0;
+        _progress.Print = offset?.GetValueOrDefault(LineOffset.PrintKey) as string;
     }
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
-        var records = Read();
-        if (records.Count == 0 && TryOpen())
+        var records = ReadBatch();
+        if (records.Count == 0 && TryReopenFile())
         {
-            records = Read();
+            records = ReadBatch();
         }
 
         if (records.Count == 0)
         {
-            await Task.Delay(CheckAgain, cancellation);
+            await Task.Delay(PollInterval, cancellation);
         }
 
         return records;
@@ -114,12 +114,12 @@ internal sealed class FileStreamSourceTask : SourceTask
         return base.DisposeAsync();
     }
 
-    private List<SourceRecord> Read()
+    private List<SourceRecord> ReadBatch()
     {
         var lines = new List<(string Text, long End)>();
         while (lines.Count < _batchSize && _reader is not null && _reader.TryRead(out var line))
         {
-            var isFirst = lines.Count == 0 && _read.Position == 0;
+            var isFirst = lines.Count == 0 && _progress.Position == 0;
             var text = isFirst ? line.TrimStart('\uFEFF') : line;
             lines.Add((text, _reader.Position));
         }
@@ -130,17 +130,17 @@ internal sealed class FileStreamSourceTask : SourceTask
         }
 
         // Check the file's first bytes after reading, because the file may have been truncated and rewritten during the read.
-        var head = CheckedHead(_file!);
+        var head = ReadAndVerifyHead(_file!);
         var now = DateTimeOffset.UtcNow;
         CheckEncoding(head);
-        _read = (lines[^1].End, head.PrintBefore(lines[^1].End));
+        _progress = (lines[^1].End, head.GetFingerprintBefore(lines[^1].End));
         return lines.ConvertAll(line =>
             new SourceRecord(_partition, new LineOffset(line.End, head), _topic, Schema.String, line.Text, Timestamp: now));
     }
 
     /// <summary>Checks the file that has the path now. It may have replaced the file that is open.</summary>
     /// <returns>Whether the task has switched to that file, because it has the same start and is longer.</returns>
-    private bool TryOpen()
+    private bool TryReopenFile()
     {
         FileStream? file;
         try
@@ -149,21 +149,21 @@ internal sealed class FileStreamSourceTask : SourceTask
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
-            Report($"{_path} is not there yet.");
+            ReportStatusUntilOpened($"{_path} is not there yet.");
             return false;
         }
 
         try
         {
-            Report(null);
-            _read.Print = CheckedHead(file).PrintBefore(_read.Position);
+            ReportStatusUntilOpened(null);
+            _progress.Print = ReadAndVerifyHead(file).GetFingerprintBefore(_progress.Position);
             if (_file is not null && file.Length <= _file.Length)
             {
                 return false;
             }
 
-            file.Position = _read.Position;
-            _reader = new LineReader(file, MaxLineBytes, _read.Position);
+            file.Position = _progress.Position;
+            _reader = new LineReader(file, MaxLineBytes, _progress.Position);
             // After the swap, the finally block closes the previous file.
             (_file, file) = (file, _file);
             return true;
@@ -194,7 +194,7 @@ internal sealed class FileStreamSourceTask : SourceTask
         }
     }
 
-    private void Report(string? sentence)
+    private void ReportStatusUntilOpened(string? sentence)
     {
         if (_file is null)
         {
@@ -203,17 +203,17 @@ internal sealed class FileStreamSourceTask : SourceTask
     }
 
     /// <exception cref="ConnectException">The file does not begin with what was read.</exception>
-    private FileHead CheckedHead(FileStream file)
+    private FileHead ReadAndVerifyHead(FileStream file)
     {
-        var head = FileHead.Of(file.SafeFileHandle);
-        if (file.Length < _read.Position)
+        var head = FileHead.Read(file.SafeFileHandle);
+        if (file.Length < _progress.Position)
         {
-            throw CreateReplacedFileError($"has {file.Length} bytes, and {_read.Position} were read before");
+            throw CreateReplacedFileError($"has {file.Length} bytes, and {_progress.Position} were read before");
         }
 
-        if (_read.Print is { } fingerprint && fingerprint != head.PrintBefore(_read.Position))
+        if (_progress.Print is { } fingerprint && fingerprint != head.GetFingerprintBefore(_progress.Position))
         {
-            throw CreateReplacedFileError($"does not begin with the {_read.Position} bytes that were read");
+            throw CreateReplacedFileError($"does not begin with the {_progress.Position} bytes that were read");
         }
 
         return head;

@@ -21,16 +21,16 @@ internal sealed class LineFormat(Encoding? charset, bool isTolerant) : FileForma
     private sealed class Reader(string file, Stream text, BadRecords badRecords) : RecordReader
     {
         private readonly LineReader _lines = new(text, MaxLineLength);
-        private long _number;
-        private long _readBefore;
+        private long _lineNumber;
+        private long _linesToSkip;
 
-        public override void Skip(long count) => _readBefore = count;
+        public override void Skip(long count) => _linesToSkip = count;
 
         public override bool TryRead(out FileRecord record)
         {
             while (true)
             {
-                _number++;
+                _lineNumber++;
                 try
                 {
                     if (!_lines.TryRead(out var line) && !_lines.TryReadRest(out line))
@@ -40,15 +40,15 @@ internal sealed class LineFormat(Encoding? charset, bool isTolerant) : FileForma
                         return false;
                     }
 
-                    if (_number > _readBefore)
+                    if (_lineNumber > _linesToSkip)
                     {
-                        record = new FileRecord(_number, line.Length, Schema.String, line);
+                        record = new FileRecord(_lineNumber, line.Length, Schema.String, line);
                         return true;
                     }
                 }
                 catch (InvalidDataException)
                 {
-                    badRecords.Add(new DataException($"{file}, line {_number}: it is longer than {MaxLineLength} bytes."), _number);
+                    badRecords.Add(new DataException($"{file}, line {_lineNumber}: it is longer than {MaxLineLength} bytes."), _lineNumber);
                     _lines.SkipLine();
                 }
             }

@@ -35,7 +35,7 @@ internal sealed class LineOffset(long position, FileHead head) : IReadOnlyDictio
         value = key switch
         {
             Key => position,
-            PrintKey => head.PrintBefore(position),
+            PrintKey => head.GetFingerprintBefore(position),
             _ => null,
         };
         return value is not null;

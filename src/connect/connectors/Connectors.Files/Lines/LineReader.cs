@@ -8,11 +8,11 @@ namespace Milena.Connectors.Files;
 /// <param name="position">The stream's position in the file.</param>
 internal sealed class LineReader(Stream stream, int maxLineBytes, long position = 0) : IDisposable
 {
-    private const int FirstBuffer = 64 << 10;
+    private const int InitialBufferSize = 64 << 10;
 
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false);
 
-    private byte[] _buffer = new byte[FirstBuffer];
+    private byte[] _buffer = new byte[InitialBufferSize];
     private int _start;
     private int _end;
 
@@ -44,12 +44,12 @@ internal sealed class LineReader(Stream stream, int maxLineBytes, long position 
                     FirstInvalid = Position;
                 }
 
-                Take(length + 1);
+                Consume(length + 1);
                 return true;
             }
 
             _searched = rest.Length;
-            if (!Fill())
+            if (!TryFillBuffer())
             {
                 line = "";
                 return false;
@@ -62,7 +62,7 @@ internal sealed class LineReader(Stream stream, int maxLineBytes, long position 
     {
         var length = _end - _start;
         line = Utf8.GetString(_buffer.AsSpan(_start, length));
-        Take(length);
+        Consume(length);
         return length > 0;
     }
 
@@ -74,18 +74,18 @@ internal sealed class LineReader(Stream stream, int maxLineBytes, long position 
             var lineBreak = _buffer.AsSpan(_start, _end - _start).IndexOf((byte)'\n');
             if (lineBreak >= 0)
             {
-                Take(lineBreak + 1);
+                Consume(lineBreak + 1);
                 return;
             }
 
-            Take(_end - _start);
+            Consume(_end - _start);
         }
-        while (Fill());
+        while (TryFillBuffer());
     }
 
     public void Dispose() => stream.Dispose();
 
-    private void Take(int count)
+    private void Consume(int count)
     {
         Position += count;
         _start += count;
@@ -93,7 +93,7 @@ internal sealed class LineReader(Stream stream, int maxLineBytes, long position 
     }
 
     /// <returns>False at the end of the file.</returns>
-    private bool Fill()
+    private bool TryFillBuffer()
     {
         if (_start > 0)
         {

@@ -10,11 +10,11 @@ namespace Milena.Connectors.Files;
 internal sealed class AvroSamples
 {
     private const string Arguments = "arg.properties";
-    private const int DeepestType = 32;
+    private const int MaxDepth = 32;
 
     private static readonly JsonDocumentOptions Lenient = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
 
-    private readonly Dictionary<string, Part> _named = [];
+    private readonly Dictionary<string, Part> _namedTypes = [];
     private readonly SampleText _texts = new();
     private int _depth;
 
@@ -27,7 +27,7 @@ internal sealed class AvroSamples
         {
             using var json = JsonDocument.Parse(text, Lenient);
             var samples = new AvroSamples();
-            var part = samples.Of(json.RootElement, default);
+            var part = samples.ParseType(json.RootElement, default);
             if (part.Schema.Type != SchemaType.Struct)
             {
                 throw new FormatException("It must be the schema of a record");
@@ -55,37 +55,37 @@ internal sealed class AvroSamples
     private static JsonElement? FindProperty(JsonElement json, string name) =>
         json.TryGetProperty(name, out var value) ? value : null;
 
-    private Part Of(JsonElement type, JsonElement arguments)
+    private Part ParseType(JsonElement type, JsonElement arguments)
     {
         _depth++;
-        if (_depth > DeepestType)
+        if (_depth > MaxDepth)
         {
             throw new FormatException("The types are nested too deeply, or within themselves");
         }
 
         var part = type.ValueKind switch
         {
-            JsonValueKind.String => OfName(type.GetString()!, type, arguments),
-            JsonValueKind.Array => OfUnion(type, arguments),
-            JsonValueKind.Object => OfObject(type, FindProperty(type, Arguments) ?? arguments),
+            JsonValueKind.String => ParseTypeByName(type.GetString()!, type, arguments),
+            JsonValueKind.Array => ParseUnion(type, arguments),
+            JsonValueKind.Object => ParseTypeObject(type, FindProperty(type, Arguments) ?? arguments),
             _ => throw new FormatException($"{type} is no type"),
         };
         _depth--;
         return part;
     }
 
-    private Part OfObject(JsonElement type, JsonElement arguments)
+    private Part ParseTypeObject(JsonElement type, JsonElement arguments)
     {
         var inner = type.GetProperty("type");
         if (inner.ValueKind == JsonValueKind.String)
         {
-            return OfName(inner.GetString()!, type, arguments);
+            return ParseTypeByName(inner.GetString()!, type, arguments);
         }
 
-        return Of(inner, arguments);
+        return ParseType(inner, arguments);
     }
 
-    private Part OfUnion(JsonElement types, JsonElement arguments)
+    private Part ParseUnion(JsonElement types, JsonElement arguments)
     {
         var nonNullTypes = types.EnumerateArray().Where(type => type.ValueKind != JsonValueKind.String || type.GetString() != "null").ToList();
         if (nonNullTypes.Count != 1)
@@ -93,7 +93,7 @@ internal sealed class AvroSamples
             throw new FormatException("A union may have null and one other type");
         }
 
-        var part = Of(nonNullTypes[0], arguments);
+        var part = ParseType(nonNullTypes[0], arguments);
         if (nonNullTypes.Count == types.GetArrayLength())
         {
             return part;
@@ -105,69 +105,69 @@ internal sealed class AvroSamples
             random.Next(2) == 0 ? null : part.Make(number, random);
     }
 
-    private Part OfName(string name, JsonElement type, JsonElement arguments)
+    private Part ParseTypeByName(string name, JsonElement type, JsonElement arguments)
     {
         var logical = type.ValueKind == JsonValueKind.Object ? FindProperty(type, "logicalType")?.GetString() : null;
         var hints = new SampleArguments(arguments);
         return (name, logical) switch
         {
-            ("record", _) => OfRecord(type, hints),
+            ("record", _) => ParseRecord(type, hints),
             ("enum", _) => ParseEnum(type, hints),
-            ("array", _) => OfArray(type, hints),
-            ("map", _) => OfMap(type, hints),
+            ("array", _) => ParseArray(type, hints),
+            ("map", _) => ParseMap(type, hints),
             ("fixed", _) => ParseFixed(type),
             ("int", "date") =>
-                CreateScalar(LogicalTypes.DateSchema, hints.Whole(0, 20_000), value => DateOnly.FromDateTime(DateTime.UnixEpoch).AddDays((int)value)),
+                CreateScalar(LogicalTypes.DateSchema, hints.CreateIntegerGenerator(0, 20_000), value => DateOnly.FromDateTime(DateTime.UnixEpoch).AddDays((int)value)),
             ("int", "time-millis") =>
-                CreateScalar(LogicalTypes.TimeSchema, hints.Whole(0, 86_400_000), value => new TimeOnly(value * TimeSpan.TicksPerMillisecond)),
+                CreateScalar(LogicalTypes.TimeSchema, hints.CreateIntegerGenerator(0, 86_400_000), value => new TimeOnly(value * TimeSpan.TicksPerMillisecond)),
             ("long", "timestamp-millis") =>
-                CreateScalar(LogicalTypes.TimestampSchema, hints.Whole(0, 2_000_000_000_000), value => DateTime.UnixEpoch.AddMilliseconds(value)),
-            ("bytes", "decimal") => OfDecimal(FindProperty(type, "scale")?.GetInt32() ?? 0, hints),
-            ("int", _) => CreateScalar(Schema.Int32, hints.Whole(int.MinValue, int.MaxValue), value => checked((int)value)),
-            ("long", _) => CreateScalar(Schema.Int64, hints.Whole(long.MinValue, long.MaxValue), value => value),
-            ("float", _) => CreateScalar(Schema.Float32, hints.Number(0, 1), value => (float)value),
-            ("double", _) => CreateScalar(Schema.Float64, hints.Number(0, 1), value => value),
-            ("boolean", _) => CreateScalar(Schema.Boolean, hints.Flag(), value => value),
-            ("string", _) => new Part(Schema.String, OptionsOf(Schema.String, hints) ?? TextOf(hints)),
-            ("bytes", _) => new Part(Schema.Bytes, Bytes(hints.Length().Least, hints.Length().Greatest)),
-            _ => _named.GetValueOrDefault(name.Split('.')[^1]) ?? throw new FormatException($"'{name}' is no type"),
+                CreateScalar(LogicalTypes.TimestampSchema, hints.CreateIntegerGenerator(0, 2_000_000_000_000), value => DateTime.UnixEpoch.AddMilliseconds(value)),
+            ("bytes", "decimal") => CreateDecimal(FindProperty(type, "scale")?.GetInt32() ?? 0, hints),
+            ("int", _) => CreateScalar(Schema.Int32, hints.CreateIntegerGenerator(int.MinValue, int.MaxValue), value => checked((int)value)),
+            ("long", _) => CreateScalar(Schema.Int64, hints.CreateIntegerGenerator(long.MinValue, long.MaxValue), value => value),
+            ("float", _) => CreateScalar(Schema.Float32, hints.CreateDoubleGenerator(0, 1), value => (float)value),
+            ("double", _) => CreateScalar(Schema.Float64, hints.CreateDoubleGenerator(0, 1), value => value),
+            ("boolean", _) => CreateScalar(Schema.Boolean, hints.CreateBooleanGenerator(), value => value),
+            ("string", _) => new Part(Schema.String, FindOptionsGenerator(Schema.String, hints) ?? CreateTextGenerator(hints)),
+            ("bytes", _) => new Part(Schema.Bytes, CreateBytesGenerator(hints.GetLengthRange().Least, hints.GetLengthRange().Greatest)),
+            _ => _namedTypes.GetValueOrDefault(name.Split('.')[^1]) ?? throw new FormatException($"'{name}' is no type"),
         };
 
         Part CreateScalar<T>(Schema schema, Func<long, Random, T> make, Func<T, object?> convert) =>
-            new(schema, OptionsOf(schema, hints) ?? ((number, random) => convert(make(number, random))));
+            new(schema, FindOptionsGenerator(schema, hints) ?? ((number, random) => convert(make(number, random))));
     }
 
     private Part ParseEnum(JsonElement type, SampleArguments hints)
     {
-        var generate = OptionsOf(Schema.String, hints);
+        var generate = FindOptionsGenerator(Schema.String, hints);
         if (generate is null)
         {
             var symbols = type.GetProperty("symbols").EnumerateArray().Select(symbol => symbol.GetString());
-            generate = Pick([.. symbols]);
+            generate = CreateChoiceGenerator([.. symbols]);
         }
 
-        return Named(type, new Part(Schema.String, generate));
+        return RegisterNamedType(type, new Part(Schema.String, generate));
     }
 
     private Part ParseFixed(JsonElement type)
     {
         var size = type.GetProperty("size").GetInt32();
-        return Named(type, new Part(Schema.Bytes, Bytes(size, size)));
+        return RegisterNamedType(type, new Part(Schema.Bytes, CreateBytesGenerator(size, size)));
     }
 
     private (string Name, Part Part) ParseField(JsonElement field)
     {
         var name = field.GetProperty("name").GetString()!;
-        return (name, Of(field.GetProperty("type"), FindProperty(field, Arguments) ?? default));
+        return (name, ParseType(field.GetProperty("type"), FindProperty(field, Arguments) ?? default));
     }
 
-    private Part OfRecord(JsonElement type, SampleArguments hints)
+    private Part ParseRecord(JsonElement type, SampleArguments hints)
     {
         var fields = type.GetProperty("fields").EnumerateArray().Select(ParseField).ToList();
         var name = type.GetProperty("name").GetString()!;
         var fullName = type.TryGetProperty("namespace", out var space) ? $"{space.GetString()}.{name}" : name;
         var schema = Schema.OfStruct(fullName, [.. fields.Select(field => new Field(field.Name, field.Part.Schema))]);
-        return Named(type, new Part(schema, OptionsOf(schema, hints) ?? GenerateRecord));
+        return RegisterNamedType(type, new Part(schema, FindOptionsGenerator(schema, hints) ?? GenerateRecord));
 
         Struct GenerateRecord(long number, Random random)
         {
@@ -181,12 +181,12 @@ internal sealed class AvroSamples
         }
     }
 
-    private Part OfArray(JsonElement type, SampleArguments hints)
+    private Part ParseArray(JsonElement type, SampleArguments hints)
     {
-        var item = Of(type.GetProperty("items"), default);
+        var item = ParseType(type.GetProperty("items"), default);
         var schema = Schema.OfArray(item.Schema);
-        var (least, greatest) = hints.Length();
-        return new Part(schema, OptionsOf(schema, hints) ?? GenerateArray);
+        var (least, greatest) = hints.GetLengthRange();
+        return new Part(schema, FindOptionsGenerator(schema, hints) ?? GenerateArray);
 
         List<object?> GenerateArray(long number, Random random)
         {
@@ -195,13 +195,13 @@ internal sealed class AvroSamples
         }
     }
 
-    private Part OfMap(JsonElement type, SampleArguments hints)
+    private Part ParseMap(JsonElement type, SampleArguments hints)
     {
-        var item = Of(type.GetProperty("values"), default);
+        var item = ParseType(type.GetProperty("values"), default);
         var schema = Schema.OfMap(Schema.String, item.Schema);
-        var (least, greatest) = hints.Length();
-        var keys = _texts.Of(new SampleArguments(hints.Find("keys") ?? default));
-        return new Part(schema, OptionsOf(schema, hints) ?? GenerateMap);
+        var (least, greatest) = hints.GetLengthRange();
+        var keys = _texts.CreateGenerator(new SampleArguments(hints.Find("keys") ?? default));
+        return new Part(schema, FindOptionsGenerator(schema, hints) ?? GenerateMap);
 
         Dictionary<object, object?> GenerateMap(long number, Random random)
         {
@@ -215,11 +215,11 @@ internal sealed class AvroSamples
         }
     }
 
-    private static Part OfDecimal(int scale, SampleArguments hints)
+    private static Part CreateDecimal(int scale, SampleArguments hints)
     {
         var schema = LogicalTypes.DecimalSchema(scale);
-        var generateNumber = hints.Number(0, 100);
-        return new Part(schema, OptionsOf(schema, hints) ?? GenerateDecimal);
+        var generateNumber = hints.CreateDoubleGenerator(0, 100);
+        return new Part(schema, FindOptionsGenerator(schema, hints) ?? GenerateDecimal);
 
         object GenerateDecimal(long index, Random random)
         {
@@ -228,19 +228,19 @@ internal sealed class AvroSamples
         }
     }
 
-    private Maker TextOf(SampleArguments hints)
+    private Maker CreateTextGenerator(SampleArguments hints)
     {
-        var make = _texts.Of(hints);
+        var make = _texts.CreateGenerator(hints);
         return (number, random) => make(number, random);
     }
 
-    private Part Named(JsonElement type, Part part)
+    private Part RegisterNamedType(JsonElement type, Part part)
     {
-        _named[type.GetProperty("name").GetString()!] = part;
+        _namedTypes[type.GetProperty("name").GetString()!] = part;
         return part;
     }
 
-    private static Maker Bytes(int least, int greatest) => (_, random) =>
+    private static Maker CreateBytesGenerator(int least, int greatest) => (_, random) =>
     {
         var length = least == greatest ? least : random.Next(least, greatest);
         var bytes = new byte[length];
@@ -248,7 +248,7 @@ internal sealed class AvroSamples
         return bytes;
     };
 
-    private static Maker? OptionsOf(Schema schema, SampleArguments hints)
+    private static Maker? FindOptionsGenerator(Schema schema, SampleArguments hints)
     {
         if (hints.Find("options") is not { } options)
         {
@@ -261,10 +261,10 @@ internal sealed class AvroSamples
         }
 
         var data = new JsonData(new DateNotations([], "UTC"));
-        return Pick([.. options.EnumerateArray().Select(option => data.Read(schema, option, "An option"))]);
+        return CreateChoiceGenerator([.. options.EnumerateArray().Select(option => data.Read(schema, option, "An option"))]);
     }
 
-    private static Maker Pick(object?[] values) => (_, random) => values[random.Next(values.Length)];
+    private static Maker CreateChoiceGenerator(object?[] values) => (_, random) => values[random.Next(values.Length)];
 
     /// <summary>A type of the schema, with the generator of its values.</summary>
     private sealed record Part(Schema Schema, Maker Make);

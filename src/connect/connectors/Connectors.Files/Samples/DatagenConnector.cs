@@ -57,7 +57,7 @@ public sealed class DatagenConnector : SourceConnector
     {
         try
         {
-            KindOf(config);
+            ResolveKind(config);
             return new([]);
         }
         catch (ConfigException e)
@@ -69,7 +69,7 @@ public sealed class DatagenConnector : SourceConnector
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
         _settings = config.Settings;
-        KindOf(config, notice => context.ReportStatus(SchemaFile, notice));
+        ResolveKind(config, notice => context.ReportStatus(SchemaFile, notice));
         return System.Threading.Tasks.Task.CompletedTask;
     }
 
@@ -80,7 +80,7 @@ public sealed class DatagenConnector : SourceConnector
     public override SourceTask CreateTask() => new DatagenTask();
 
     /// <exception cref="ConfigException">The schema cannot be used, or it lacks the key's field.</exception>
-    internal static SampleKind KindOf(ConfigValues config, Action<string>? tell = null)
+    internal static SampleKind ResolveKind(ConfigValues config, Action<string>? tell = null)
     {
         var kind = LoadKind(config, tell);
         var field = config.Find(KeyField);
@@ -107,7 +107,7 @@ public sealed class DatagenConnector : SourceConnector
 
         if (config.Find(SchemaFile) is { Length: > 0 } file)
         {
-            return AvroSamples.Read(SchemaFile, ReadFile(file, reportNotice));
+            return AvroSamples.Read(SchemaFile, ReadSchemaFile(file, reportNotice));
         }
 
         return Kinds[config.GetString(Kind)];
@@ -123,7 +123,7 @@ public sealed class DatagenConnector : SourceConnector
         return error.Message.Contains(SchemaText, StringComparison.Ordinal) ? SchemaText : KeyField;
     }
 
-    private static string ReadFile(string path, Action<string>? reportNotice)
+    private static string ReadSchemaFile(string path, Action<string>? reportNotice)
     {
         try
         {
@@ -138,50 +138,50 @@ public sealed class DatagenConnector : SourceConnector
 
 internal sealed class DatagenTask : SourceTask
 {
-    private const int MaxConcurrency = 1000;
+    private const int MaxBatchSize = 1000;
     private const string Iteration = "iteration";
 
     private Dictionary<string, object?> _partition = [];
     private string _topic = "";
     private SampleKind _kind = null!;
     private long _seed;
-    private long _pause;
-    private long _count;
-    private long _next;
+    private long _maxPauseMs;
+    private long _maxIterations;
+    private long _nextIteration;
 
     public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
         var task = long.Parse(config.Settings.GetValueOrDefault(DatagenConnector.Task) ?? "0", CultureInfo.InvariantCulture);
         _topic = config.GetString(DatagenConnector.Topic);
-        _kind = DatagenConnector.KindOf(config);
-        _pause = config.GetLong(DatagenConnector.Pause);
-        _count = config.GetLong(DatagenConnector.Count);
+        _kind = DatagenConnector.ResolveKind(config);
+        _maxPauseMs = config.GetLong(DatagenConnector.Pause);
+        _maxIterations = config.GetLong(DatagenConnector.Count);
         var hasSeed = config.Find(DatagenConnector.Seed) is not null;
         var baseSeed = hasSeed ? config.GetLong(DatagenConnector.Seed) : Random.Shared.NextInt64(int.MaxValue);
         _seed = baseSeed + task;
         _partition = new Dictionary<string, object?> { [DatagenConnector.Task] = task };
         var offset = await context.FindOffsetAsync(_partition, cancellation);
-        _next = offset?.GetValueOrDefault(Iteration) as long? ?? 0;
+        _nextIteration = offset?.GetValueOrDefault(Iteration) as long? ?? 0;
     }
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
-        if (_count > 0 && _next >= _count)
+        if (_maxIterations > 0 && _nextIteration >= _maxIterations)
         {
             await System.Threading.Tasks.Task.Delay(Timeout.Infinite, cancellation);
         }
 
-        if (_pause > 0)
+        if (_maxPauseMs > 0)
         {
-            await System.Threading.Tasks.Task.Delay(TimeSpan.FromMilliseconds(Random.Shared.NextInt64(_pause + 1)), cancellation);
+            await System.Threading.Tasks.Task.Delay(TimeSpan.FromMilliseconds(Random.Shared.NextInt64(_maxPauseMs + 1)), cancellation);
         }
 
         var count = GetBatchSize();
         var records = new List<SourceRecord>();
         for (var i = 0; i < count; i++)
         {
-            records.Add(GenerateRecord(_next));
-            _next++;
+            records.Add(GenerateRecord(_nextIteration));
+            _nextIteration++;
         }
 
         return records;
@@ -189,12 +189,12 @@ internal sealed class DatagenTask : SourceTask
 
     private long GetBatchSize()
     {
-        if (_pause > 0)
+        if (_maxPauseMs > 0)
         {
             return 1;
         }
 
-        return _count > 0 ? Math.Min(MaxConcurrency, _count - _next) : MaxConcurrency;
+        return _maxIterations > 0 ? Math.Min(MaxBatchSize, _maxIterations - _nextIteration) : MaxBatchSize;
     }
 
     private SourceRecord GenerateRecord(long iteration)

@@ -7,7 +7,7 @@ namespace Milena.Connectors.Files;
 /// <summary>Sample records about sensors, devices and logs.</summary>
 internal static class MachineSamples
 {
-    private const string Small = "abcdefghijklmnopqrstuvwxyz";
+    private const string LowercaseLetters = "abcdefghijklmnopqrstuvwxyz";
     private const int DeviceCount = 100;
 
     private static readonly string[] Events =
@@ -45,7 +45,7 @@ internal static class MachineSamples
             var number = random.Next(DeviceCount);
             return
             [
-                DeviceOf(number), // device_ip
+                GetDeviceAddress(number), // device_ip
                 GetMacAddress(number), // mac_address
                 Person.Of(number).FullName, // owner
             ];
@@ -64,18 +64,18 @@ internal static class MachineSamples
         ],
         (_, random) =>
         [
-            DeviceOf(random.Next(DeviceCount)), // hostname
+            GetDeviceAddress(random.Next(DeviceCount)), // hostname
             random.Pick("allow", "deny"), // action
             random.Pick("tcp", "udp"), // l4
             random.Pick("office", "guests", "servers", "printers"), // access_group
             new Struct(Source)
             {
-                ["ip"] = DeviceOf(random.Next(DeviceCount)),
+                ["ip"] = GetDeviceAddress(random.Next(DeviceCount)),
                 ["port"] = random.Between(49_152, 65_535),
             },
             new Struct(Destination)
             {
-                ["ip"] = DeviceOf(random.Next(DeviceCount)),
+                ["ip"] = GetDeviceAddress(random.Next(DeviceCount)),
                 ["port"] = random.Pick(22, 53, 443, 5432, 9092),
             },
         ]);
@@ -109,10 +109,10 @@ internal static class MachineSamples
             var program = random.Pick("sshd", "backup", "nginx", "systemd");
             return
             [
-                random.Letters(Small, 6), // name
+                random.Letters(LowercaseLetters, 6), // name
                 random.Pick("RFC3164", "RFC5424"), // type
                 message, // message
-                DeviceOf(random.Next(10)), // host
+                GetDeviceAddress(random.Next(10)), // host
                 "1", // version
                 random.Pick("production", "staging"), // tag
                 random.Between(0, 191), // level
@@ -123,14 +123,14 @@ internal static class MachineSamples
                 $"{program}: {message}", // rawMessage
                 random.Between(300, 32_767).ToString(CultureInfo.InvariantCulture), // processId
                 random.Between(100, 999).ToString(CultureInfo.InvariantCulture), // messageId
-                random.Letters(Small, 5), // deviceVendor
-                random.Letters(Small, 5), // deviceProduct
+                random.Letters(LowercaseLetters, 5), // deviceVendor
+                random.Letters(LowercaseLetters, 5), // deviceProduct
                 $"{random.Between(1, 5)}.0", // deviceVersion
                 EpochMs(Step(number, 250)), // ts
             ];
         });
 
-    private static string DeviceOf(int number) => $"192.0.2.{number + 1}";
+    private static string GetDeviceAddress(int number) => $"192.0.2.{number + 1}";
 
     private static string GetMacAddress(int number)
     {

@@ -11,52 +11,52 @@ internal readonly struct SampleArguments(JsonElement json)
 
     public JsonElement? Find(string name) => _json.ValueKind == JsonValueKind.Object && _json.TryGetProperty(name, out var value) ? value : null;
 
-    public string TextOf(string name) => Find(name)?.ToString() ?? "";
+    public string GetText(string name) => Find(name)?.ToString() ?? "";
 
     /// <param name="least">The lower bound if the schema gives no range.</param>
-    public Func<long, Random, long> Whole(long least, long greatest)
+    public Func<long, Random, long> CreateIntegerGenerator(long least, long greatest)
     {
-        if (Iteration() is { } iterate)
+        if (FindIteration() is { } iterate)
         {
             return (number, _) => (long)iterate(number);
         }
 
         if (Find("range") is { } range)
         {
-            least = BoundOf(range, "min")?.GetInt64() ?? least;
-            greatest = BoundOf(range, "max")?.GetInt64() ?? greatest;
+            least = FindProperty(range, "min")?.GetInt64() ?? least;
+            greatest = FindProperty(range, "max")?.GetInt64() ?? greatest;
         }
 
-        Check(least < greatest);
+        EnsureValidBounds(least < greatest);
         return (_, random) => random.NextInt64(least, greatest);
     }
 
-    /// <inheritdoc cref="Whole"/>
-    public Func<long, Random, double> Number(double least, double greatest)
+    /// <inheritdoc cref="CreateIntegerGenerator"/>
+    public Func<long, Random, double> CreateDoubleGenerator(double least, double greatest)
     {
-        if (Iteration() is { } iterate)
+        if (FindIteration() is { } iterate)
         {
             return (number, _) => (double)iterate(number);
         }
 
         if (Find("range") is { } range)
         {
-            least = BoundOf(range, "min")?.GetDouble() ?? least;
-            greatest = BoundOf(range, "max")?.GetDouble() ?? greatest;
+            least = FindProperty(range, "min")?.GetDouble() ?? least;
+            greatest = FindProperty(range, "max")?.GetDouble() ?? greatest;
         }
 
-        Check(least < greatest);
+        EnsureValidBounds(least < greatest);
         return (_, random) => least + (random.NextDouble() * (greatest - least));
     }
 
-    public Func<long, Random, bool> Flag()
+    public Func<long, Random, bool> CreateBooleanGenerator()
     {
         var odds = Find("odds")?.GetDouble() ?? 0.5;
         return (_, random) => random.NextDouble() < odds;
     }
 
     /// <summary>How many letters or items a value has.</summary>
-    public (int Least, int Greatest) Length()
+    public (int Least, int Greatest) GetLengthRange()
     {
         if (Find("length") is not { } length)
         {
@@ -72,11 +72,11 @@ internal readonly struct SampleArguments(JsonElement json)
         }
         else
         {
-            least = BoundOf(length, "min")?.GetInt32() ?? 0;
+            least = FindProperty(length, "min")?.GetInt32() ?? 0;
             greatest = length.GetProperty("max").GetInt32();
         }
 
-        Check(least >= 0 && least < greatest && greatest <= MaxItems);
+        EnsureValidBounds(least >= 0 && least < greatest && greatest <= MaxItems);
         return (least, greatest);
     }
 
@@ -84,7 +84,7 @@ internal readonly struct SampleArguments(JsonElement json)
     /// A counter that advances with each record. It begins at <c>start</c>, adds <c>step</c>, and begins again when it reaches <c>restart</c>.
     /// </summary>
     /// <returns>Null if the schema has no iteration.</returns>
-    public Func<long, decimal>? Iteration()
+    public Func<long, decimal>? FindIteration()
     {
         if (Find("iteration") is not { } iteration)
         {
@@ -92,25 +92,25 @@ internal readonly struct SampleArguments(JsonElement json)
         }
 
         var start = iteration.GetProperty("start").GetDecimal();
-        var restart = BoundOf(iteration, "restart")?.GetDecimal();
+        var restart = FindProperty(iteration, "restart")?.GetDecimal();
         var defaultStep = restart < start ? -1 : 1;
-        var step = BoundOf(iteration, "step")?.GetDecimal() ?? defaultStep;
-        Check(step != 0);
+        var step = FindProperty(iteration, "step")?.GetDecimal() ?? defaultStep;
+        EnsureValidBounds(step != 0);
 
         var period = long.MaxValue;
         if (restart is { } end)
         {
             var stepCount = (end - start) / step;
-            Check(stepCount > 0);
+            EnsureValidBounds(stepCount > 0);
             period = (long)Math.Ceiling(stepCount);
         }
 
         return number => start + (number % period * step);
     }
 
-    private static JsonElement? BoundOf(JsonElement json, string name) => json.TryGetProperty(name, out var value) ? value : null;
+    private static JsonElement? FindProperty(JsonElement json, string name) => json.TryGetProperty(name, out var value) ? value : null;
 
-    private static void Check(bool isPossible)
+    private static void EnsureValidBounds(bool isPossible)
     {
         if (!isPossible)
         {

@@ -12,10 +12,10 @@ internal sealed partial class SampleText
 
     private readonly Chance _chance = new();
 
-    public Func<long, Random, string> Of(SampleArguments given)
+    public Func<long, Random, string> CreateGenerator(SampleArguments given)
     {
-        var prefix = given.TextOf("prefix");
-        var suffix = given.TextOf("suffix");
+        var prefix = given.GetText("prefix");
+        var suffix = given.GetText("suffix");
         var generate = ChooseGenerator(given);
         if (prefix.Length == 0 && suffix.Length == 0)
         {
@@ -27,23 +27,23 @@ internal sealed partial class SampleText
 
     private Func<long, Random, string> ChooseGenerator(SampleArguments arguments)
     {
-        if (arguments.Iteration() is { } iterate)
+        if (arguments.FindIteration() is { } iterate)
         {
             return (number, _) => iterate(number).ToString(CultureInfo.InvariantCulture);
         }
 
         if (arguments.Find("regex") is { } regex)
         {
-            return Matching(regex.GetString()!);
+            return CreateRegexGenerator(regex.GetString()!);
         }
 
-        return Plain(arguments.Length());
+        return CreateLettersGenerator(arguments.GetLengthRange());
     }
 
-    private static Func<long, Random, string> Plain((int Least, int Greatest) length) => (_, random) =>
+    private static Func<long, Random, string> CreateLettersGenerator((int Least, int Greatest) length) => (_, random) =>
         random.Letters(Letters, random.Next(length.Least, length.Greatest));
 
-    private Func<long, Random, string> Matching(string regex)
+    private Func<long, Random, string> CreateRegexGenerator(string regex)
     {
         if (Repeats().Matches(regex)
             .Any(match => match.ValueSpan.Length > 4 || int.Parse(match.ValueSpan, CultureInfo.InvariantCulture) > MaxRepeats))

@@ -237,7 +237,7 @@ internal static class ShopSamples
             random.Between(100, 140), // coupon_code
             random.Day(), // date
             "accepted", // status
-            Enumerable.Range(0, random.Between(1, 5)).Select(_ => (object?)LineOf(random)).ToList(), // order_lines
+            Enumerable.Range(0, random.Between(1, 5)).Select(_ => (object?)GenerateOrderLine(random)).ToList(), // order_lines
         ]);
 
     private static SampleKind DefinePizzaOrdersCompleted() => SampleKind.Of(
@@ -273,18 +273,18 @@ internal static class ShopSamples
             "cancelled", // status
         ]);
 
-    private static string ShoeId(int index) => IdOf(1, index);
+    private static string ShoeId(int index) => CreateStableId(1, index);
 
-    private static string CustomerId(int index) => IdOf(2, index);
+    private static string CustomerId(int index) => CreateStableId(2, index);
 
-    private static string IdOf(int kind, int index)
+    private static string CreateStableId(int kind, int index)
     {
         var bytes = new byte[16];
         new Random((kind * 100_003) + index).NextBytes(bytes);
         return new Guid(bytes).ToString("D", CultureInfo.InvariantCulture);
     }
 
-    private static Struct LineOf(Random random)
+    private static Struct GenerateOrderLine(Random random)
     {
         var quantity = random.Between(1, 5);
         var cents = random.Between(250, 2400);

@@ -36,7 +36,7 @@ internal static class WebSamples
         "ksql.users",
         keyField: "userid",
         User,
-        (_, random) => UserOf(random));
+        (_, random) => GenerateUser(random));
 
     private static SampleKind DefineUsersWithContacts() => SampleKind.Of(
         "ksql.users",
@@ -51,7 +51,7 @@ internal static class WebSamples
             var place = random.Pick(Person.Places);
             return
             [
-                .. UserOf(random),
+                .. GenerateUser(random),
                 new List<object?> { random.Pick("Chess", "Cooking", "Gardening"), random.Pick("Cycling", "Jazz", "Sailing") },
                 new Dictionary<object, object?>
                 {
@@ -171,7 +171,7 @@ internal static class WebSamples
             ];
         });
 
-    private static object?[] UserOf(Random random) =>
+    private static object?[] GenerateUser(Random random) =>
         [random.TimeMs(), $"User_{random.Between(1, 9)}", $"Region_{random.Between(1, 9)}",
             random.Pick("MALE", "FEMALE", "OTHER")];
 }

@@ -14,7 +14,7 @@ namespace Milena.Connectors.Files;
 internal sealed partial class BadRecords(OpenedFile file, FileNotes? notes, bool isTolerant, IEnumerable<string> others)
 {
     private long _count;
-    private string? _first;
+    private string? _firstMessage;
     private bool _isLogged;
 
     /// <summary>
@@ -56,7 +56,7 @@ internal sealed partial class BadRecords(OpenedFile file, FileNotes? notes, bool
         _count++;
         if (_count == 1)
         {
-            _first = cause.Message;
+            _firstMessage = cause.Message;
             Report();
         }
     }
@@ -68,7 +68,7 @@ internal sealed partial class BadRecords(OpenedFile file, FileNotes? notes, bool
     public void Report(string? last = null)
     {
         var subject = _count == 1 ? "record is" : "records are";
-        var summary = _count == 0 ? null : $"{_count} bad {subject} left out. The first: {_first}";
+        var summary = _count == 0 ? null : $"{_count} bad {subject} left out. The first: {_firstMessage}";
         var sentences = string.Join(' ', others.Prepend(summary).Append(last).OfType<string>());
         if (sentences.Length > 0)
         {

@@ -12,7 +12,7 @@ internal static class Charsets
     /// For ISO character sets, the Windows code page for the same languages. A text with characters that the ISO set lacks is probably in that code
     /// page.
     /// </summary>
-    private static readonly Dictionary<string, string> OfWindows = new(StringComparer.OrdinalIgnoreCase)
+    private static readonly Dictionary<string, string> WindowsCodePages = new(StringComparer.OrdinalIgnoreCase)
     {
         ["iso-8859-2"] = "windows-1250",
         ["iso-8859-5"] = "windows-1251",
@@ -31,9 +31,9 @@ internal static class Charsets
     /// <param name="given">The value of <paramref name="setting"/>; null to guess.</param>
     /// <param name="notices">What the user must know about the character set: one notice, or none.</param>
     /// <exception cref="DataException">The file is no text, or no character set fits it.</exception>
-    public static Encoding Of(OpenedFile file, Encoding? given, string setting, out IReadOnlyList<string> notices, CancellationToken cancellation)
+    public static Encoding ResolveEncoding(OpenedFile file, Encoding? given, string setting, out IReadOnlyList<string> notices, CancellationToken cancellation)
     {
-        var (encoding, notice) = given is null ? Guess(file, setting, cancellation) : Check(file, given, setting, cancellation);
+        var (encoding, notice) = given is null ? GuessEncoding(file, setting, cancellation) : CheckEncoding(file, given, setting, cancellation);
         notices = notice is null ? [] : [notice];
         return encoding;
     }
@@ -41,7 +41,7 @@ internal static class Charsets
     /// <summary>Finds the character set of a JSON or text file, and puts the notice about it into the status at once.</summary>
     public static Encoding Of(OpenedFile file, Encoding? given, FileNotes notes, out IReadOnlyList<string> notices, CancellationToken cancellation)
     {
-        var encoding = Of(file, given, SpoolConfig.Charset, out notices, cancellation);
+        var encoding = ResolveEncoding(file, given, SpoolConfig.Charset, out notices, cancellation);
         notes.Report(file.Name, notices.SingleOrDefault());
         return encoding;
     }
@@ -54,7 +54,7 @@ internal static class Charsets
             return OpenBytes(file, encoding);
         }
 
-        return WithoutMark(() => Encoding.CreateTranscodingStream(OpenBytes(file, encoding), encoding, Encoding.UTF8));
+        return OpenWithoutByteOrderMark(() => Encoding.CreateTranscodingStream(OpenBytes(file, encoding), encoding, Encoding.UTF8));
     }
 
     /// <summary>
@@ -65,10 +65,10 @@ internal static class Charsets
     {
         var keepsEndMark = encoding is UnicodeEncoding or UTF32Encoding || file.Rules == ReadingRules.First;
         Func<Stream> open = keepsEndMark ? file.OpenContent : file.OpenWithoutEndMark;
-        return WithoutMark(open);
+        return OpenWithoutByteOrderMark(open);
     }
 
-    private static Stream WithoutMark(Func<Stream> open)
+    private static Stream OpenWithoutByteOrderMark(Func<Stream> open)
     {
         var text = open();
         Span<byte> start = stackalloc byte[3];
@@ -81,12 +81,12 @@ internal static class Charsets
         return open();
     }
 
-    private static (Encoding, string?) Guess(OpenedFile file, string setting, CancellationToken cancellation)
+    private static (Encoding, string?) GuessEncoding(OpenedFile file, string setting, CancellationToken cancellation)
     {
         RejectDocuments(file);
         try
         {
-            var guess = EncodingGuess.Of(file.OpenContent, Detect, cancellation);
+            var guess = EncodingGuess.Of(file.OpenContent, DetectCodePage, cancellation);
             if (guess.Notice is null)
             {
                 return (guess.Encoding, null);
@@ -106,7 +106,7 @@ internal static class Charsets
         }
     }
 
-    private static (Encoding, string?) Check(OpenedFile file, Encoding given, string setting, CancellationToken cancellation)
+    private static (Encoding, string?) CheckEncoding(OpenedFile file, Encoding given, string setting, CancellationToken cancellation)
     {
         if (given is UTF8Encoding && InvalidUtf8.Find(file.OpenContent, cancellation) is { } invalid)
         {
@@ -146,7 +146,7 @@ internal static class Charsets
         }
     }
 
-    private static Encoding? Detect(byte[] sample)
+    private static Encoding? DetectCodePage(byte[] sample)
     {
         var name = CharsetDetector.DetectFromBytes(sample).Detected?.EncodingName;
         if (name is null or "iso-8859-1")
@@ -157,7 +157,7 @@ internal static class Charsets
         // The ISO sets have only control characters in this range.
         if (sample.AsSpan().ContainsAnyInRange((byte)0x80, (byte)0x9F))
         {
-            name = OfWindows.GetValueOrDefault(name, name);
+            name = WindowsCodePages.GetValueOrDefault(name, name);
         }
 
         return Encodings.Find(name);

@@ -14,7 +14,7 @@ internal sealed record DateNotation(string Format, bool HasTime, DateOrder? Orde
 
     /// <summary>Translates a format of Java's <c>SimpleDateFormat</c>.</summary>
     /// <exception cref="FormatException">The format has an unknown letter, or an open quote.</exception>
-    public static DateNotation OfJava(string java)
+    public static DateNotation FromJavaPattern(string java)
     {
         var format = new StringBuilder();
         var parts = PatternPart.Split(java, DateDialect.SimpleDateFormat);

@@ -7,10 +7,10 @@ namespace Milena.Connectors.Files;
 /// <summary>The date and time formats that a connector knows. A set of them is a bit mask, with one bit for each format.</summary>
 internal sealed class DateNotations
 {
-    private const int MaxLetters = 40;
+    private const int MaxLength = 40;
     private const int MinLength = 6;
 
-    private static readonly DateNotation[] Usual =
+    private static readonly DateNotation[] BuiltInFormats =
     [
         new("yyyy-MM-dd", false),
         new("yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", true),
@@ -33,27 +33,27 @@ internal sealed class DateNotations
         new("d-MMM-yy", false),
         new("MMM d, yyyy", false),
         new("MMMM d, yyyy", false),
-        .. EitherOrder("{0}/{1}/yyyy", false),
-        .. EitherOrder("{0}/{1}/yy", false),
-        .. EitherOrder("{0}-{1}-yyyy", false),
-        .. EitherOrder("{0}/{1}/yyyy H:mm", true),
-        .. EitherOrder("{0}/{1}/yyyy H:mm:ss", true),
-        .. EitherOrder("{0}/{1}/yyyy h:mm tt", true),
-        .. EitherOrder("{0}/{1}/yyyy h:mm:ss tt", true),
-        .. EitherOrder("{0}-{1}-yyyy H:mm", true),
-        .. EitherOrder("{0}-{1}-yyyy H:mm:ss", true),
+        .. CreateForBothOrders("{0}/{1}/yyyy", false),
+        .. CreateForBothOrders("{0}/{1}/yy", false),
+        .. CreateForBothOrders("{0}-{1}-yyyy", false),
+        .. CreateForBothOrders("{0}/{1}/yyyy H:mm", true),
+        .. CreateForBothOrders("{0}/{1}/yyyy H:mm:ss", true),
+        .. CreateForBothOrders("{0}/{1}/yyyy h:mm tt", true),
+        .. CreateForBothOrders("{0}/{1}/yyyy h:mm:ss tt", true),
+        .. CreateForBothOrders("{0}-{1}-yyyy H:mm", true),
+        .. CreateForBothOrders("{0}-{1}-yyyy H:mm:ss", true),
     ];
 
-    private readonly DateNotation[] _all;
+    private readonly DateNotation[] _formats;
     private readonly TimeZoneInfo _zone;
 
     /// <param name="given">The user's formats, in Java's syntax. They are tried first.</param>
     public DateNotations(IReadOnlyList<string> given, string zone)
     {
-        _all = [.. given.Select(DateNotation.OfJava), .. Usual];
+        _formats = [.. given.Select(DateNotation.FromJavaPattern), .. BuiltInFormats];
         _zone = TimeZoneInfo.FindSystemTimeZoneById(ZoneIds.ToSystemId(zone));
         GivenCount = given.Count;
-        All = _all.Length >= 64 ? ulong.MaxValue : (1UL << _all.Length) - 1;
+        All = _formats.Length >= 64 ? ulong.MaxValue : (1UL << _formats.Length) - 1;
     }
 
     /// <summary>The set of all formats.</summary>
@@ -64,7 +64,7 @@ internal sealed class DateNotations
     /// <summary>Returns the candidate formats in which the text is a date.</summary>
     public ulong Match(ulong candidates, ReadOnlySpan<byte> text)
     {
-        Span<char> letters = stackalloc char[MaxLetters];
+        Span<char> letters = stackalloc char[MaxLength];
         if (!TryDecode(text, letters, out var count))
         {
             return 0;
@@ -74,7 +74,7 @@ internal sealed class DateNotations
         for (var rest = candidates; rest != 0; rest &= rest - 1)
         {
             var index = BitOperations.TrailingZeroCount(rest);
-            if (_all[index].TryParse(letters[..count], out _))
+            if (_formats[index].TryParse(letters[..count], out _))
             {
                 matching |= 1UL << index;
             }
@@ -92,7 +92,7 @@ internal sealed class DateNotations
         for (var rest = candidates; rest != 0; rest &= rest - 1)
         {
             var index = BitOperations.TrailingZeroCount(rest);
-            var format = _all[index];
+            var format = _formats[index];
             if (index < GivenCount || format.Order is null)
             {
                 return format;
@@ -115,7 +115,7 @@ internal sealed class DateNotations
         var hasMonthFirst = false;
         for (var rest = candidates; rest != 0; rest &= rest - 1)
         {
-            var order = _all[BitOperations.TrailingZeroCount(rest)].Order;
+            var order = _formats[BitOperations.TrailingZeroCount(rest)].Order;
             hasDayFirst |= order == DateOrder.DayFirst;
             hasMonthFirst |= order == DateOrder.MonthFirst;
         }
@@ -124,7 +124,7 @@ internal sealed class DateNotations
     }
 
     /// <summary>Whether this format comes from the user's settings.</summary>
-    public bool IsGiven(DateNotation spelling) => Array.IndexOf(_all, spelling) < GivenCount;
+    public bool IsGiven(DateNotation spelling) => Array.IndexOf(_formats, spelling) < GivenCount;
 
     /// <summary>Explains why a text was not read as a date. The result follows the quoted text in a message.</summary>
     public string ExplainFailure(ReadOnlySpan<byte> text)
@@ -142,7 +142,7 @@ internal sealed class DateNotations
     public bool TryParse(DateNotation? spelling, ReadOnlySpan<byte> text, out DateTime utc)
     {
         utc = default;
-        Span<char> letters = stackalloc char[MaxLetters];
+        Span<char> letters = stackalloc char[MaxLength];
         if (!TryDecode(text, letters, out var count))
         {
             return false;
@@ -168,12 +168,12 @@ internal sealed class DateNotations
     private static bool TryDecode(ReadOnlySpan<byte> text, Span<char> letters, out int count)
     {
         count = 0;
-        return text.Length is >= MinLength and <= MaxLetters
+        return text.Length is >= MinLength and <= MaxLength
             && text.ContainsAnyInRange((byte)'0', (byte)'9')
             && Encoding.UTF8.TryGetChars(text, letters, out count);
     }
 
-    private static DateNotation[] EitherOrder(string format, bool hasTime) =>
+    private static DateNotation[] CreateForBothOrders(string format, bool hasTime) =>
     [
         new(string.Format(System.Globalization.CultureInfo.InvariantCulture, format, "d", "M"), hasTime, DateOrder.DayFirst),
         new(string.Format(System.Globalization.CultureInfo.InvariantCulture, format, "M", "d"), hasTime, DateOrder.MonthFirst),

@@ -22,7 +22,7 @@ internal enum NumberShapes
 /// <summary>Parses numbers with a decimal point or comma, and with or without thousands separators.</summary>
 internal static class NumberNotation
 {
-    private const int MaxLetters = 48;
+    private const int MaxLength = 48;
     private const int DigitsPerGroup = 3;
     private const int MaxRoundTripDigits = 17;
 
@@ -35,10 +35,10 @@ internal static class NumberNotation
     /// <summary>
     /// Finds the formats in which the text is a number. Digits with leading zeros fit none, because they are codes, such as postal codes.
     /// </summary>
-    public static NumberShapes ShapesOf(ReadOnlySpan<byte> text)
+    public static NumberShapes GetShapes(ReadOnlySpan<byte> text)
     {
         var digits = text is [(byte)'-', .. var rest] ? rest : text;
-        if (digits.Length is 0 or > MaxLetters)
+        if (digits.Length is 0 or > MaxLength)
         {
             return NumberShapes.None;
         }
@@ -59,7 +59,7 @@ internal static class NumberNotation
     }
 
     /// <summary>The formats in which a number has decimals or an exponent.</summary>
-    public static NumberShapes FractionsOf(ReadOnlySpan<byte> number) =>
+    public static NumberShapes GetFractionalShapes(ReadOnlySpan<byte> number) =>
         CombineShapes(fitsPoint: number.ContainsAny(".eE"u8), fitsComma: number.ContainsAny(",eE"u8));
 
     /// <summary>Whether spaces stand between the groups of a number's digits.</summary>
@@ -67,7 +67,7 @@ internal static class NumberNotation
         number.Contains((byte)' ') || number.IndexOf("\u00A0"u8) >= 0 || number.IndexOf("\u202F"u8) >= 0;
 
     /// <summary>Rewrites the minus of typesetters (U+2212, U+2013) and the trailing minus of accounting programs as a leading hyphen.</summary>
-    public static ReadOnlySpan<byte> WithPlainMinus(ReadOnlySpan<byte> text) => text switch
+    public static ReadOnlySpan<byte> NormalizeMinus(ReadOnlySpan<byte> text) => text switch
     {
         [0xE2, 0x88, 0x92, ..] or [0xE2, 0x80, 0x93, ..] => (byte[])[(byte)'-', .. text[3..]],
         [>= (byte)'0' and <= (byte)'9', .., (byte)'-'] => (byte[])[(byte)'-', .. text[..^1]],
@@ -75,7 +75,7 @@ internal static class NumberNotation
     };
 
     /// <summary>Whether a text is a number with a currency sign, a percent sign or an accountant's parentheses.</summary>
-    public static bool IsAmount(ReadOnlySpan<byte> text) => ShapesOf(text.Trim("$€£¥%()- \u00A0"u8)) != 0;
+    public static bool IsAmount(ReadOnlySpan<byte> text) => GetShapes(text.Trim("$€£¥%()- \u00A0"u8)) != 0;
 
     public static bool TryParseWhole(ReadOnlySpan<byte> text, out long number) =>
         Utf8Parser.TryParse(text, out number, out var used) && used == text.Length;
@@ -83,9 +83,9 @@ internal static class NumberNotation
     /// <param name="point">The decimal sign: a point or a comma.</param>
     public static bool TryParse(ReadOnlySpan<byte> text, char point, out double number)
     {
-        Span<byte> normalized = stackalloc byte[MaxLetters];
+        Span<byte> normalized = stackalloc byte[MaxLength];
         number = 0;
-        if (text.Length > MaxLetters || !TryNormalize(text, point, normalized, out var length, out _))
+        if (text.Length > MaxLength || !TryNormalize(text, point, normalized, out var length, out _))
         {
             return false;
         }
@@ -156,7 +156,7 @@ internal static class NumberNotation
             }
             else
             {
-                var separator = SkipMark(text, point, ref i);
+                var separator = SkipGroupSeparator(text, point, ref i);
                 if (!isInIntegerPart || separator == 0 || !CanEndGroup(separator, groupSeparator, groupLength))
                 {
                     return false;
@@ -193,7 +193,7 @@ internal static class NumberNotation
 
     private static bool IsNumber(ReadOnlySpan<byte> text, char point)
     {
-        Span<byte> normalized = stackalloc byte[MaxLetters + 1];
+        Span<byte> normalized = stackalloc byte[MaxLength + 1];
         if (!TryNormalize(text, point, normalized, out var length, out var significant))
         {
             return false;
@@ -216,11 +216,11 @@ internal static class NumberNotation
     {
         Span<byte> written = stackalloc byte[32];
         return value.TryFormat(written, out var length, default, CultureInfo.InvariantCulture)
-            && DigitsOf(text).SequenceEqual(DigitsOf(written[..length]));
+            && GetMantissa(text).SequenceEqual(GetMantissa(written[..length]));
     }
 
     /// <summary>The part before the exponent. Exponents are not compared, because 1e-07 and 1E-7 are the same number.</summary>
-    private static ReadOnlySpan<byte> DigitsOf(ReadOnlySpan<byte> number)
+    private static ReadOnlySpan<byte> GetMantissa(ReadOnlySpan<byte> number)
     {
         var end = number.IndexOfAny((byte)'e', (byte)'E');
         return end >= 0 ? number[..end] : number;
@@ -228,7 +228,7 @@ internal static class NumberNotation
 
     /// <summary>Skips a thousands separator: a point, a comma, one of three kinds of space, or one of two kinds of apostrophe.</summary>
     /// <returns>The last byte of the separator; 0 if there is none.</returns>
-    private static byte SkipMark(ReadOnlySpan<byte> text, char point, ref int index)
+    private static byte SkipGroupSeparator(ReadOnlySpan<byte> text, char point, ref int index)
     {
         var rest = text[index..];
         var otherSign = point == '.' ? ',' : '.';

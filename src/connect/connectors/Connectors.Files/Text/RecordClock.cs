@@ -10,7 +10,7 @@ internal sealed class RecordClock(string name, DateNotations dates)
 
     /// <returns>Null if timestamps do not come from a field.</returns>
     /// <exception cref="DataException">There is no such field.</exception>
-    public static RecordClock? Of(SchemaSettings schemas, Schema value)
+    public static RecordClock? Create(SchemaSettings schemas, Schema value)
     {
         if (schemas.TimestampField is not { } field)
         {

@@ -91,7 +91,7 @@ internal static class SchemaConfig
     {
         try
         {
-            _ = ((IReadOnlyList<string>)value).Select(DateNotation.OfJava).ToList();
+            _ = ((IReadOnlyList<string>)value).Select(DateNotation.FromJavaPattern).ToList();
             return null;
         }
         catch (FormatException e)

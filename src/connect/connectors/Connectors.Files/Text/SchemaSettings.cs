@@ -21,7 +21,7 @@ internal sealed record SchemaSettings(
     Schema? Value, Schema? Key, IReadOnlyList<string> KeyFields, string KeyName, string ValueName, FieldTypes Types, string? TimestampField,
     DateNotations Dates)
 {
-    public static SchemaSettings Of(ConfigValues config, TimestampMode timestamps)
+    public static SchemaSettings FromConfig(ConfigValues config, TimestampMode timestamps)
     {
         var field = config.Find(SchemaConfig.TimestampField) is { Length: > 0 } name ? name : null;
         if (timestamps == TimestampMode.FIELD && field is null)
@@ -80,7 +80,7 @@ internal sealed record SchemaSettings(
     }
 
     /// <exception cref="DataException">A field of the key is not among those of the value.</exception>
-    public Schema? KeyOf(Schema value)
+    public Schema? ResolveKeySchema(Schema value)
     {
         var key = Key;
         if (key is null && KeyFields.Count > 0)
@@ -102,7 +102,7 @@ internal sealed record SchemaSettings(
     }
 
     /// <param name="key">The schema of keys; null for records without a key.</param>
-    public static Struct? KeyOf(Schema? key, Struct value)
+    public static Struct? ExtractKey(Schema? key, Struct value)
     {
         if (key is null)
         {

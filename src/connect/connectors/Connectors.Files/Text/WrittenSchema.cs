@@ -55,7 +55,7 @@ internal static class WrittenSchema
                 $"'{type.GetString()}' is no type ({place}). Types are {string.Join(", ", Enum.GetNames<SchemaType>()).ToUpperInvariant()}.");
         }
 
-        var name = TextOf(json, "name");
+        var name = FindString(json, "name");
         if (name is not null && LogicalTypesByName.TryGetValue(name, out var physical) && physical != schemaType)
         {
             throw new DataException($"{name} needs the type {physical.ToString().ToUpperInvariant()} ({place}).");
@@ -64,7 +64,7 @@ internal static class WrittenSchema
         var schema = new Schema(schemaType)
         {
             Name = name,
-            Doc = TextOf(json, "doc"),
+            Doc = FindString(json, "doc"),
             Version = ReadVersion(json),
             IsOptional = json.TryGetProperty("isOptional", out var optional) && optional.ValueKind == JsonValueKind.True,
             Parameters = GetMembers(json, "parameters").ToDictionary(member => member.Name, member => member.Value.ToString()),
@@ -79,7 +79,7 @@ internal static class WrittenSchema
 
         if (json.TryGetProperty("defaultValue", out var defaultValue) && defaultValue.ValueKind != JsonValueKind.Null)
         {
-            return schema.WithDefault(DefaultOf(schema, defaultValue, place));
+            return schema.WithDefault(ParseDefault(schema, defaultValue, place));
         }
 
         return schema;
@@ -104,7 +104,7 @@ internal static class WrittenSchema
         return [.. value.EnumerateObject()];
     }
 
-    private static object DefaultOf(Schema schema, JsonElement json, string place)
+    private static object ParseDefault(Schema schema, JsonElement json, string place)
     {
         var text = json.ToString();
         try
@@ -129,6 +129,6 @@ internal static class WrittenSchema
         }
     }
 
-    private static string? TextOf(JsonElement json, string property) =>
+    private static string? FindString(JsonElement json, string property) =>
         json.TryGetProperty(property, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
 }

@@ -18,7 +18,7 @@ internal static class Addresses
     /// Checks that placeholders come only after the host. Otherwise a record or a response could send requests with the user's password anywhere.
     /// </summary>
     /// <exception cref="ConfigException">The template has no host, or a placeholder in its host.</exception>
-    public static void Check(string setting, Template template)
+    public static void CheckTemplate(string setting, Template template)
     {
         var firstPlaceholder = template.Text.IndexOf("${", StringComparison.Ordinal);
         var fixedPrefix = firstPlaceholder < 0 ? template.Text : template.Text[..firstPlaceholder];
@@ -35,7 +35,7 @@ internal static class Addresses
     /// <summary>
     /// Whether two addresses belong to one service and so may get the same secrets. An upgrade from HTTP to HTTPS on the default ports counts.
     /// </summary>
-    public static bool AreOneService(Uri known, Uri other)
+    public static bool AreSameService(Uri known, Uri other)
     {
         if (known.Host != other.Host)
         {
@@ -53,7 +53,7 @@ internal static class Addresses
 
     /// <summary>Refuses a path segment of one or two dots. It would lead to another path, and no encoding prevents that.</summary>
     /// <exception cref="DataException">The address has such a segment.</exception>
-    public static void CheckSteps(string address)
+    public static void RejectDotSegments(string address)
     {
         var path = address.Split('?')[0];
         if (path.Split('/').Any(segment => segment is "." or ".."))

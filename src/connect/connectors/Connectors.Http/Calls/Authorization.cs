@@ -13,13 +13,13 @@ internal sealed class Authorization : IDisposable
     private static readonly TimeSpan DefaultLifetime = TimeSpan.FromMinutes(5);
 
     /// <summary>A token is renewed this long before it expires, to allow for clock differences and slow requests.</summary>
-    private static readonly TimeSpan Margin = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan RenewalMargin = TimeSpan.FromSeconds(30);
 
     private readonly string? _header;
     private readonly ServiceCaller? _caller;
     private TokenSource? _source;
     private string? _token;
-    private long _endsAt;
+    private long _renewAtMs;
 
     private Authorization(string? header, TokenSource? source, HttpCallerOptions? options)
     {
@@ -50,32 +50,32 @@ internal sealed class Authorization : IDisposable
     public static Authorization Renewed(TokenSource source, HttpCallerOptions options) => new(null, source, options);
 
     /// <exception cref="ConnectException">The service does not issue a token.</exception>
-    public async ValueTask<string?> HeaderAsync(CancellationToken cancellation)
+    public async ValueTask<string?> GetHeaderAsync(CancellationToken cancellation)
     {
         if (_source is null)
         {
             return _header;
         }
 
-        if (_token is null || Environment.TickCount64 >= _endsAt)
+        if (_token is null || Environment.TickCount64 >= _renewAtMs)
         {
-            await RenewAsync(_source, cancellation);
+            await RenewTokenAsync(_source, cancellation);
         }
 
         return $"Bearer {_token}";
     }
 
     /// <summary>Discards the token, so that the next request fetches a new one.</summary>
-    public void Forget() => _token = null;
+    public void DiscardToken() => _token = null;
 
     public void Dispose() => _caller?.Dispose();
 
     /// <summary>Fetches a token. Until the service has issued one, a failed request is followed by one with the other header.</summary>
-    private async Task RenewAsync(TokenSource source, CancellationToken cancellation)
+    private async Task RenewTokenAsync(TokenSource source, CancellationToken cancellation)
     {
         try
         {
-            await FetchAsync(source, cancellation);
+            await FetchTokenAsync(source, cancellation);
         }
         catch (ConnectException e) when (source.OtherHeader is not null)
         {
@@ -86,13 +86,13 @@ internal sealed class Authorization : IDisposable
                 throw;
             }
 
-            await FetchAsync(source, cancellation);
+            await FetchTokenAsync(source, cancellation);
         }
 
         _source = source with { OtherHeader = null };
     }
 
-    private async Task FetchAsync(TokenSource source, CancellationToken cancellation)
+    private async Task FetchTokenAsync(TokenSource source, CancellationToken cancellation)
     {
         var response = await _caller!.SendAsync(source.ToCall(), cancellation);
         if (!response.IsSuccess)
@@ -108,9 +108,9 @@ internal sealed class Authorization : IDisposable
         }
 
         var lifetime = ReadLifetime(json.RootElement);
-        var renewAfter = lifetime > 2 * Margin ? lifetime - Margin : lifetime / 2;
+        var renewAfter = lifetime > 2 * RenewalMargin ? lifetime - RenewalMargin : lifetime / 2;
         _token = token.GetString();
-        _endsAt = Environment.TickCount64 + (long)renewAfter.TotalMilliseconds;
+        _renewAtMs = Environment.TickCount64 + (long)renewAfter.TotalMilliseconds;
     }
 
     private static TimeSpan ReadLifetime(JsonElement response)

@@ -30,7 +30,7 @@ internal static class HeaderList
     }
 
     /// <summary>A value without line breaks and other control characters: they would begin another header.</summary>
-    public static string Clean(string value) => new([.. value.Select(character => char.IsControl(character) ? ' ' : character)]);
+    public static string ReplaceControlCharacters(string value) => new([.. value.Select(character => char.IsControl(character) ? ' ' : character)]);
 
     private static bool IsTokenCharacter(char character) =>
         char.IsAsciiLetterOrDigit(character) || "!#$%&'*+-.^_`|~".Contains(character, StringComparison.Ordinal);

@@ -38,7 +38,7 @@ internal sealed record HttpCall(HttpMethod Method, Uri Address)
 internal sealed record HttpResponse(
     int Status, string Reason, string Service, string? MediaType, string? Charset, byte[] Body, TimeSpan RetryAfter, Uri Address, Uri? NextLink)
 {
-    private const int MaxShown = 200;
+    private const int MaxExcerptLength = 200;
 
     public bool IsSuccess => Status is >= 200 and < 300;
 
@@ -65,10 +65,10 @@ internal sealed record HttpResponse(
     public string Excerpt()
     {
         const int MaxBytesPerCharacter = 4;
-        var text = Encoding.UTF8.GetString(Body.AsSpan(0, Math.Min(Body.Length, MaxBytesPerCharacter * MaxShown)));
-        var words = HeaderList.Clean(text).Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        var text = Encoding.UTF8.GetString(Body.AsSpan(0, Math.Min(Body.Length, MaxBytesPerCharacter * MaxExcerptLength)));
+        var words = HeaderList.ReplaceControlCharacters(text).Split(' ', StringSplitOptions.RemoveEmptyEntries);
         var line = string.Join(' ', words);
-        return line.Length > MaxShown ? $"{line[..MaxShown]}…" : line;
+        return line.Length > MaxExcerptLength ? $"{line[..MaxExcerptLength]}…" : line;
     }
 
     /// <exception cref="ConnectException">The body is no JSON.</exception>

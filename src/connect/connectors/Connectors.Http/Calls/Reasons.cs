@@ -3,7 +3,7 @@ namespace Milena.Connectors.Http;
 /// <summary>Why a service cannot be reached, for a status.</summary>
 internal static class Reasons
 {
-    public static string Of(HttpRequestException error, string host) => error.HttpRequestError switch
+    public static string Describe(HttpRequestException error, string host) => error.HttpRequestError switch
     {
         HttpRequestError.NameResolutionError => $"the name {host} is unknown.",
         HttpRequestError.SecureConnectionError => $"no encrypted connection is possible: {error.GetBaseException().Message}",

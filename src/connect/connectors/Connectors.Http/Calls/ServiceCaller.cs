@@ -63,13 +63,13 @@ internal sealed class ServiceCaller : IDisposable
         var redirects = 0;
         while (true)
         {
-            var isOriginalService = Addresses.AreOneService(origin, call.Address);
+            var isOriginalService = Addresses.AreSameService(origin, call.Address);
             var (response, location) = await SendOnceAsync(call, isOriginalService, cancellation);
             if (response.Status == 401 && mayRenew && isOriginalService)
             {
                 // The token was revoked or expired early: fetch a new one, once.
                 mayRenew = false;
-                _authorization.Forget();
+                _authorization.DiscardToken();
                 continue;
             }
 
@@ -103,7 +103,7 @@ internal sealed class ServiceCaller : IDisposable
         }
 
         var keepsBody = response.Status is 307 or 308;
-        var isSameService = Addresses.AreOneService(call.Address, location);
+        var isSameService = Addresses.AreSameService(call.Address, location);
         if (keepsBody && call.Body is not null && !isSameService)
         {
             throw new ConnectException(
@@ -136,7 +136,7 @@ internal sealed class ServiceCaller : IDisposable
         try
         {
             using var message = call.ToMessage();
-            if (isOriginalService && await _authorization.HeaderAsync(deadline.Token) is { } header)
+            if (isOriginalService && await _authorization.GetHeaderAsync(deadline.Token) is { } header)
             {
                 message.Headers.Remove("Authorization");
                 message.Headers.TryAddWithoutValidation("Authorization", header);
@@ -164,7 +164,7 @@ internal sealed class ServiceCaller : IDisposable
         }
         catch (HttpRequestException e)
         {
-            throw new RetriableException($"{service} cannot be reached: {Reasons.Of(e, call.Address.Host)}", e);
+            throw new RetriableException($"{service} cannot be reached: {Reasons.Describe(e, call.Address.Host)}", e);
         }
         catch (Exception e) when (e is IOException or InvalidDataException)
         {

@@ -5,7 +5,7 @@ namespace Milena.Connectors.Http;
 /// <summary>Ranges of statuses: <c>200..205, 207</c> and <c>400-499,503-</c>.</summary>
 internal sealed class StatusCodes
 {
-    private const int Highest = 999;
+    private const int MaxStatus = 999;
 
     private readonly List<(int First, int Last)> _ranges = [];
 
@@ -39,7 +39,7 @@ internal sealed class StatusCodes
         }
 
         return TryParseBound(ends[0], defaultStatus: 0, out first)
-            && TryParseBound(ends[^1], defaultStatus: Highest, out last)
+            && TryParseBound(ends[^1], defaultStatus: MaxStatus, out last)
             && first <= last;
     }
 
@@ -51,6 +51,6 @@ internal sealed class StatusCodes
             return true;
         }
 
-        return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out status) && status <= Highest;
+        return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out status) && status <= MaxStatus;
     }
 }

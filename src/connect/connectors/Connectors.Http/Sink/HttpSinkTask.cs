@@ -46,14 +46,14 @@ internal sealed class HttpSinkTask() : BatchSinkTask("service")
             DataException? problem = null;
             try
             {
-                outgoing = _requests.Make(record);
+                outgoing = _requests.CreateOutgoing(record);
             }
             catch (DataException e)
             {
                 problem = e;
             }
 
-            var needsOtherRequest = batch.Count > 0 && outgoing is not null && !batch[0].FitsTo(outgoing);
+            var needsOtherRequest = batch.Count > 0 && outgoing is not null && !batch[0].CanShareRequestWith(outgoing);
             var endsBatch = problem is not null || batch.Count == _settings.BatchSize || needsOtherRequest;
             if (batch.Count > 0 && endsBatch)
             {
@@ -79,9 +79,9 @@ internal sealed class HttpSinkTask() : BatchSinkTask("service")
     }
 
     private Task SendBatchAsync(IReadOnlyList<Outgoing> batch, CancellationToken cancellation) =>
-        WriteBatchAsync(batch, outgoing => outgoing.Record, part => SendAsync(part, cancellation), cancellation);
+        WriteBatchAsync(batch, outgoing => outgoing.Record, part => SendRequestAsync(part, cancellation), cancellation);
 
-    private async Task SendAsync(IReadOnlyList<Outgoing> batch, CancellationToken cancellation)
+    private async Task SendRequestAsync(IReadOnlyList<Outgoing> batch, CancellationToken cancellation)
     {
         try
         {
@@ -118,7 +118,7 @@ internal sealed class HttpSinkTask() : BatchSinkTask("service")
         {
             var status when _settings.RejectCodes.Contains(status) => new BatchRejectedException($"{response}"),
             var status when _settings.RetryCodes.Contains(status) => new RetriableException($"{response}") { RetryAfter = response.RetryAfter },
-            var status when IsAboutRecords(status) => new BatchRejectedException($"{response}"),
+            var status when IsCausedByRecords(status) => new BatchRejectedException($"{response}"),
             >= 300 and < 400 => new ConnectException(
                 $"{response.Service} redirects requests ({response.Status}). Records are not sent after it: set the new address in {SinkKeys.Url}."),
             _ => new ConnectException($"{response}"),
@@ -126,7 +126,7 @@ internal sealed class HttpSinkTask() : BatchSinkTask("service")
     }
 
     /// <summary>Whether the status is about a part of the request that is made of the records' data.</summary>
-    private bool IsAboutRecords(int status) => (HttpStatusCode)status switch
+    private bool IsCausedByRecords(int status) => (HttpStatusCode)status switch
     {
         HttpStatusCode.BadRequest or HttpStatusCode.Conflict => true,
         HttpStatusCode.RequestEntityTooLarge or HttpStatusCode.UnprocessableEntity => true,

@@ -6,7 +6,7 @@ namespace Milena.Connectors.Http;
 internal sealed record Outgoing(
     SinkRecord Record, HttpMethod Method, Uri Address, IReadOnlyList<KeyValuePair<string, string>> Headers, ReadOnlyMemory<byte> Body)
 {
-    public bool FitsTo(Outgoing other) =>
+    public bool CanShareRequestWith(Outgoing other) =>
         Method != HttpMethod.Delete && Method == other.Method && Address == other.Address && Headers.SequenceEqual(other.Headers);
 }
 
@@ -14,13 +14,13 @@ internal sealed record Outgoing(
 internal sealed class SinkRequests(SinkSettings settings)
 {
     /// <summary>Whether the address has parts of the record's key or value, so that a wrong address may be the record's fault.</summary>
-    public bool HasDataInAddress { get; } = HasData(settings.Url);
+    public bool HasDataInAddress { get; } = UsesRecordData(settings.Url);
 
-    public bool HasDataInHeaders { get; } = settings.Headers.Any(header => HasData(header.Value));
+    public bool HasDataInHeaders { get; } = settings.Headers.Any(header => UsesRecordData(header.Value));
 
     /// <returns>Null for a record that is left out.</returns>
     /// <exception cref="DataException">The record cannot be sent.</exception>
-    public Outgoing? Make(SinkRecord record)
+    public Outgoing? CreateOutgoing(SinkRecord record)
     {
         if (record.Value is null && settings.NullValues != NullBehavior.Delete)
         {
@@ -33,27 +33,27 @@ internal sealed class SinkRequests(SinkSettings settings)
         }
 
         var isDeletion = record.Value is null;
-        var address = Fill(settings.Url, record, Uri.EscapeDataString);
+        var address = FillTemplate(settings.Url, record, Uri.EscapeDataString);
         if (isDeletion && !settings.Url.Names.Contains("key"))
         {
-            var key = RecordText.Of(record.Key) ?? throw new DataException("The record has neither a key nor a value.");
+            var key = RecordText.Format(record.Key) ?? throw new DataException("The record has neither a key nor a value.");
             address = $"{address.TrimEnd('/')}/{Uri.EscapeDataString(key)}";
         }
 
-        Addresses.CheckSteps(address);
+        Addresses.RejectDotSegments(address);
         if (!Uri.TryCreate(address, UriKind.Absolute, out var target))
         {
             throw new DataException("The values of the record make an address that is none.");
         }
 
-        var headers = settings.Headers.Select(header => KeyValuePair.Create(header.Key, Fill(header.Value, record, HeaderList.Clean))).ToList();
+        var headers = settings.Headers.Select(header => KeyValuePair.Create(header.Key, FillTemplate(header.Value, record, HeaderList.ReplaceControlCharacters))).ToList();
         if (isDeletion)
         {
             return new Outgoing(record, HttpMethod.Delete, target, headers, Body: default);
         }
 
-        AddMediaType(headers, record.Value!);
-        return new Outgoing(record, settings.Method, target, headers, BodyOf(record.Value!));
+        AddContentType(headers, record.Value!);
+        return new Outgoing(record, settings.Method, target, headers, SerializeValue(record.Value!));
     }
 
     /// <param name="batch">Records of one partition, in order.</param>
@@ -72,21 +72,21 @@ internal sealed class SinkRequests(SinkSettings settings)
         return new HttpCall(first.Method, first.Address)
         {
             Headers = headers,
-            Body = first.Method == HttpMethod.Delete && first.Body.IsEmpty ? null : Join(batch)
+            Body = first.Method == HttpMethod.Delete && first.Body.IsEmpty ? null : JoinBodies(batch)
         };
     }
 
-    private static bool HasData(Template template) => template.Names.Any(name => name is not ("topic" or "partition" or "offset"));
+    private static bool UsesRecordData(Template template) => template.Names.Any(name => name is not ("topic" or "partition" or "offset"));
 
-    private static string Fill(Template template, SinkRecord record, Func<string, string> escape)
+    private static string FillTemplate(Template template, SinkRecord record, Func<string, string> escape)
     {
         if (!template.UsesOffset)
         {
             return template.Text;
         }
 
-        var values = template.Names.Distinct().ToDictionary(name => name, name => RecordText.Of(FindValue(record, name)));
-        return template.Fill(values, escape) ?? throw new DataException($"The record has no {template.Missing(values)} for {template.Text}.");
+        var values = template.Names.Distinct().ToDictionary(name => name, name => RecordText.Format(FindValue(record, name)));
+        return template.Fill(values, escape) ?? throw new DataException($"The record has no {template.ListMissingProperties(values)} for {template.Text}.");
     }
 
     private static object? FindValue(SinkRecord record, string name) => name switch
@@ -95,12 +95,12 @@ internal sealed class SinkRequests(SinkSettings settings)
         "partition" => record.Origin.Partition,
         "offset" => record.Origin.Offset,
         "key" => record.Key,
-        _ when name.StartsWith("key.", StringComparison.Ordinal) => RecordText.Find(record.Key, name["key.".Length..]),
-        _ when name.StartsWith("value.", StringComparison.Ordinal) => RecordText.Find(record.Value, name["value.".Length..]),
-        _ => RecordText.Find(record.Value, name),
+        _ when name.StartsWith("key.", StringComparison.Ordinal) => RecordText.FindField(record.Key, name["key.".Length..]),
+        _ when name.StartsWith("value.", StringComparison.Ordinal) => RecordText.FindField(record.Value, name["value.".Length..]),
+        _ => RecordText.FindField(record.Value, name),
     };
 
-    private void AddMediaType(List<KeyValuePair<string, string>> headers, object value)
+    private void AddContentType(List<KeyValuePair<string, string>> headers, object value)
     {
         if (!headers.Any(header => header.Key.Equals("Content-Type", StringComparison.OrdinalIgnoreCase)))
         {
@@ -110,7 +110,7 @@ internal sealed class SinkRequests(SinkSettings settings)
 
     private string InferMediaType(object value)
     {
-        if (settings.QuotesTexts || !RecordText.IsPlain(value))
+        if (settings.QuotesTexts || !RecordText.IsStringOrBytes(value))
         {
             return "application/json";
         }
@@ -118,14 +118,14 @@ internal sealed class SinkRequests(SinkSettings settings)
         return value is string ? "text/plain; charset=utf-8" : "application/octet-stream";
     }
 
-    private ReadOnlyMemory<byte> BodyOf(object value) => value switch
+    private ReadOnlyMemory<byte> SerializeValue(object value) => value switch
     {
         string text when !settings.QuotesTexts => Encoding.UTF8.GetBytes(text),
         byte[] bytes when !settings.QuotesTexts => bytes,
-        _ => RecordText.JsonOf(value, settings.HasNumericDecimals),
+        _ => RecordText.ToJson(value, settings.HasNumericDecimals),
     };
 
-    private ReadOnlyMemory<byte> Join(IReadOnlyList<Outgoing> batch)
+    private ReadOnlyMemory<byte> JoinBodies(IReadOnlyList<Outgoing> batch)
     {
         if (settings.BatchSize == 1 && settings.Prefix.Length == 0)
         {

@@ -8,10 +8,10 @@ internal static class RecordText
     private static readonly PlainJson Numeric = new() { Floats = JsonFloats.Shortest, Maps = JsonMaps.Objects };
     private static readonly PlainJson Base64 = Numeric with { HasBase64Decimals = true };
 
-    public static bool IsPlain(object value) => value is string or byte[];
+    public static bool IsStringOrBytes(object value) => value is string or byte[];
 
     /// <summary>Strings and bytes as they are, everything else as JSON.</summary>
-    public static string? Of(object? value) => value switch
+    public static string? Format(object? value) => value switch
     {
         null => null,
         string text => text,
@@ -21,11 +21,11 @@ internal static class RecordText
 
     /// <param name="isNumeric">Whether decimals are numbers, and not their bytes in Base64.</param>
     /// <exception cref="DataException">JSON has no such value.</exception>
-    public static ReadOnlyMemory<byte> JsonOf(object? value, bool isNumeric) => (isNumeric ? Numeric : Base64).ToUtf8(null, value);
+    public static ReadOnlyMemory<byte> ToJson(object? value, bool isNumeric) => (isNumeric ? Numeric : Base64).ToUtf8(null, value);
 
     /// <summary>Finds a field by its path: <c>address.city</c>.</summary>
     /// <returns>Null where there is none.</returns>
-    public static object? Find(object? value, string path)
+    public static object? FindField(object? value, string path)
     {
         foreach (var name in path.Split('.'))
         {

@@ -20,7 +20,7 @@ internal sealed record SinkSettings(
     int BatchSize, string Prefix, string Suffix, string Separator, NullBehavior NullValues, int? Retries, TimeSpan Backoff, StatusCodes RetryCodes,
     StatusCodes RejectCodes)
 {
-    private const int UsualBatch = 500;
+    private const int DefaultBatchSize = 500;
     private const int MaxResponseBytes = 64 << 10;
 
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
@@ -31,7 +31,7 @@ internal sealed record SinkSettings(
         var urlText = config.Find(urlSetting)
             ?? throw new ConfigException($"The required setting \"{SinkKeys.Url}\" is missing.");
         var url = Template.Parse(urlText);
-        Addresses.Check(urlSetting, url);
+        Addresses.CheckTemplate(urlSetting, url);
 
         var asArray = config.GetBoolean(SinkKeys.AsArray);
         var defaultBodyFormat = asArray ? "json" : "string";
@@ -69,7 +69,7 @@ internal sealed record SinkSettings(
             TruncatesResponses = true,
             TimeoutSetting = SinkKeys.TimeoutSeconds
         };
-        return new ServiceCaller(options, AuthorizationOf(config, options with { TruncatesResponses = false }));
+        return new ServiceCaller(options, CreateAuthorization(config, options with { TruncatesResponses = false }));
     }
 
     private static List<KeyValuePair<string, Template>> ReadHeaders(ConfigValues config)
@@ -104,7 +104,7 @@ internal sealed record SinkSettings(
             return config.GetInt(SinkKeys.BatchSize);
         }
 
-        return isConfluent ? 1 : UsualBatch;
+        return isConfluent ? 1 : DefaultBatchSize;
     }
 
     private static (string Prefix, string Suffix, string Separator) ReadBatchDelimiters(ConfigValues config, bool isConfluent)
@@ -112,9 +112,9 @@ internal sealed record SinkSettings(
         var defaultSuffix = isConfluent ? "" : "\n";
         var defaultSeparator = isConfluent ? "," : "\n";
         return (
-            Find(config, SinkKeys.BatchPrefix) ?? "",
-            Find(config, SinkKeys.BatchSuffix) ?? defaultSuffix,
-            Find(config, SinkKeys.BatchSeparator) ?? defaultSeparator);
+            FindDelimiter(config, SinkKeys.BatchPrefix) ?? "",
+            FindDelimiter(config, SinkKeys.BatchSuffix) ?? defaultSuffix,
+            FindDelimiter(config, SinkKeys.BatchSeparator) ?? defaultSeparator);
     }
 
     private static NullBehavior ReadNullBehavior(ConfigValues config, bool isConfluent) =>
@@ -153,7 +153,7 @@ internal sealed record SinkSettings(
         return proxy;
     }
 
-    private static Authorization AuthorizationOf(ConfigValues config, HttpCallerOptions options) =>
+    private static Authorization CreateAuthorization(ConfigValues config, HttpCallerOptions options) =>
         (config.Find(SinkKeys.AuthType) ?? config.Find(SinkKeys.OtherAuthType))?.ToLowerInvariant() switch
         {
             "static" => Authorization.Fixed(config.GetString(SinkKeys.StaticAuth)),
@@ -166,7 +166,7 @@ internal sealed record SinkSettings(
         };
 
     /// <summary>Reads a setting untrimmed, unlike the others, so that it keeps its spaces and line breaks. Backslash escapes are resolved.</summary>
-    private static string? Find(ConfigValues config, string name) =>
+    private static string? FindDelimiter(ConfigValues config, string name) =>
         config.Settings.GetValueOrDefault(name) is { } text ? Unescape(text) : null;
 
     private static string Unescape(string text) =>

@@ -12,7 +12,7 @@ internal sealed class Expression
     private const int MaxDigits = 18;
 
     private readonly List<Func<object, object>> _steps = [];
-    private string? _otherwise;
+    private string? _defaultValue;
 
     private Expression(string name) => Name = name;
 
@@ -40,7 +40,7 @@ internal sealed class Expression
 
         if (name.Length == 0 || !name.All(character => char.IsLetterOrDigit(character) || character is '_' or '.' or '@' or '$'))
         {
-            throw Unknown(text);
+            throw CreateSyntaxError(text);
         }
 
         var expression = new Expression(name);
@@ -54,11 +54,11 @@ internal sealed class Expression
     }
 
     /// <returns>Null where there is no such property yet.</returns>
-    public string? Fill(IReadOnlyDictionary<string, string?> offset)
+    public string? Evaluate(IReadOnlyDictionary<string, string?> offset)
     {
         if (offset.GetValueOrDefault(Name) is not { } value)
         {
-            return _otherwise;
+            return _defaultValue;
         }
 
         object result = value;
@@ -70,12 +70,12 @@ internal sealed class Expression
         return result is DateTimeOffset time ? Moments.Write(time) : Convert.ToString(result, CultureInfo.InvariantCulture);
     }
 
-    private static ConfigException Unknown(string text) =>
+    private static ConfigException CreateSyntaxError(string text) =>
         new(
             $"'${{{text}}}' is not known here. Known are ${{offset.NAME}}, ${{offset.NAME!'otherwise'}}, + and - with a number, and ?datetime.iso, "
             + "?long, ?number, ?string['yyyy-MM-dd'], ?url, ?json_string, ?trim, ?upper_case and ?lower_case.");
 
-    private static DateTimeOffset TimeOf(object value)
+    private static DateTimeOffset ConvertToTime(object value)
     {
         if (value is DateTimeOffset time)
         {
@@ -90,7 +90,7 @@ internal sealed class Expression
         return parsed;
     }
 
-    private static decimal NumberOf(object value) => value switch
+    private static decimal ConvertToNumber(object value) => value switch
     {
         decimal number => number,
         DateTimeOffset time => time.ToUnixTimeMilliseconds(),
@@ -104,26 +104,26 @@ internal sealed class Expression
         switch (rest[0])
         {
             case '!':
-                _otherwise = ReadQuoted(rest[1..].TrimStart(), out var after);
+                _defaultValue = ReadLiteral(rest[1..].TrimStart(), out var after);
                 return after;
             case '+' or '-':
                 var digits = rest[1..].TrimStart();
                 var length = CountLeadingDigits(digits);
                 if (length is 0 or > MaxDigits)
                 {
-                    throw Unknown(expressionText);
+                    throw CreateSyntaxError(expressionText);
                 }
 
                 var sign = rest[0] == '-' ? -1 : 1;
                 var number = decimal.Parse(digits[..length], CultureInfo.InvariantCulture) * sign;
-                _steps.Add(value => NumberOf(value) + number);
+                _steps.Add(value => ConvertToNumber(value) + number);
                 return digits[length..];
             case '?':
                 var nameLength = rest.AsSpan(1).IndexOfAnyExcept("abcdefghijklmnopqrstuvwxyz_.");
                 var end = nameLength < 0 ? rest.Length : nameLength + 1;
                 return AddFunction(rest[1..end], rest[end..], expressionText);
             default:
-                throw Unknown(expressionText);
+                throw CreateSyntaxError(expressionText);
         }
     }
 
@@ -132,16 +132,16 @@ internal sealed class Expression
         switch (function.Split('.')[0])
         {
             case "datetime" or "date" or "time":
-                _steps.Add(value => TimeOf(value));
+                _steps.Add(value => ConvertToTime(value));
                 break;
             case "iso_utc" or "iso_utc_ms":
-                _steps.Add(value => Moments.Write(TimeOf(value)));
+                _steps.Add(value => Moments.Write(ConvertToTime(value)));
                 break;
             case "long" or "int" or "number" or "c":
-                _steps.Add(value => NumberOf(value));
+                _steps.Add(value => ConvertToNumber(value));
                 break;
             case "string" when rest is ['[' or '(', ..]:
-                var pattern = ReadQuoted(rest[1..].TrimStart(), out var after);
+                var pattern = ReadLiteral(rest[1..].TrimStart(), out var after);
                 var format = Moments.ToFormats(pattern, isForUtc: true)[0];
                 if (format.Length == 1)
                 {
@@ -149,10 +149,10 @@ internal sealed class Expression
                     format = $"%{format}";
                 }
 
-                _steps.Add(value => TimeOf(value).UtcDateTime.ToString(format, CultureInfo.InvariantCulture));
+                _steps.Add(value => ConvertToTime(value).UtcDateTime.ToString(format, CultureInfo.InvariantCulture));
                 if (after.TrimStart() is not [']' or ')', ..] closed)
                 {
-                    throw Unknown(expressionText);
+                    throw CreateSyntaxError(expressionText);
                 }
 
                 return closed[1..];
@@ -176,14 +176,14 @@ internal sealed class Expression
                 _steps.Add(value => value.ToString()!.ToLowerInvariant());
                 break;
             default:
-                throw Unknown(expressionText);
+                throw CreateSyntaxError(expressionText);
         }
 
         return rest;
     }
 
     /// <summary>Reads a quoted string, or a number.</summary>
-    private static string ReadQuoted(string text, out string after)
+    private static string ReadLiteral(string text, out string after)
     {
         var closingQuote = text is ['\'' or '"', ..] ? text.IndexOf(text[0], 1) : -1;
         if (closingQuote > 0)

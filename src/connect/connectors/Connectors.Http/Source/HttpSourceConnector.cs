@@ -16,7 +16,7 @@ public sealed class HttpSourceConnector : SourceConnector
         CheckSetting(SourceKeys.Url, () => new RequestTemplate(config));
         CheckSetting(SourceKeys.OffsetPointers, () => new ResponseReader(config));
         CheckSetting(SourceKeys.NextPointer, () => new Pages(config));
-        CheckSetting(SourceKeys.InitialOffset, () => HttpSourceTask.First(config));
+        CheckSetting(SourceKeys.InitialOffset, () => HttpSourceTask.ReadInitialPosition(config));
         CheckSetting(SourceKeys.AuthType, () => SourceConnection.Create(config).Dispose());
         if (config.Find(SourceKeys.NextParam) is { Length: > 0 } && config.Find(SourceKeys.NextPointer) is not { Length: > 0 })
         {

@@ -7,7 +7,7 @@ internal sealed class HttpSourceTask : SourceTask
 {
     /// <summary>The longest wait within one poll, because the worker may need the task meanwhile.</summary>
     private const long MaxWaitMs = 5000;
-    private const string Failure = "service";
+    private const string FailureSubject = "service";
 
     private ISourceTaskContext _context = null!;
     private ServiceCaller _caller = null!;
@@ -16,12 +16,12 @@ internal sealed class HttpSourceTask : SourceTask
     private RecordMapper _mapper = null!;
     private Progress _progress = null!;
     private Pages _pages = null!;
-    private StatusCodes _process = null!;
-    private StatusCodes _skip = null!;
+    private StatusCodes _processCodes = null!;
+    private StatusCodes _skipCodes = null!;
     private TimeSpan _interval;
     private TimeSpan _catchUpInterval;
     private bool _isFailing;
-    private long _dueAt;
+    private long _nextRequestAtMs;
 
     public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
@@ -29,13 +29,13 @@ internal sealed class HttpSourceTask : SourceTask
         _request = new RequestTemplate(config);
         _reader = new ResponseReader(config);
         _pages = new Pages(config);
-        _mapper = new RecordMapper(config.GetString(SourceKeys.Topic), SourceKeys.ClassOf(config, SourceKeys.Mapper));
-        _process = StatusCodes.Parse(config.GetString(SourceKeys.ProcessCodes));
-        _skip = StatusCodes.Parse(config.GetString(SourceKeys.SkipCodes));
+        _mapper = new RecordMapper(config.GetString(SourceKeys.Topic), SourceKeys.GetClassName(config, SourceKeys.Mapper));
+        _processCodes = StatusCodes.Parse(config.GetString(SourceKeys.ProcessCodes));
+        _skipCodes = StatusCodes.Parse(config.GetString(SourceKeys.SkipCodes));
         _interval = config.GetMs(SourceKeys.Interval);
-        var hasFixedInterval = SourceKeys.ClassOf(config, SourceKeys.Timer) == "FixedIntervalTimer";
+        var hasFixedInterval = SourceKeys.GetClassName(config, SourceKeys.Timer) == "FixedIntervalTimer";
         _catchUpInterval = hasFixedInterval ? _interval : config.GetMs(SourceKeys.CatchUpInterval);
-        var filter = SourceKeys.ClassOf(config, SourceKeys.Filter) switch
+        var filter = SourceKeys.GetClassName(config, SourceKeys.Filter) switch
         {
             "PassthroughRecordFilterFactory" => SeenFilter.None,
             "OffsetTimestampRecordFilterFactory" => SeenFilter.Time,
@@ -48,7 +48,7 @@ internal sealed class HttpSourceTask : SourceTask
             _ => ListOrder.Implicit,
         };
         var stored = await context.FindOffsetAsync(RecordMapper.SourcePartition, cancellation);
-        var position = stored is { Count: > 0 } ? Position.From(stored) : First(config);
+        var position = stored is { Count: > 0 } ? Position.From(stored) : ReadInitialPosition(config);
         _progress = new Progress(position, filter, order);
         _caller = SourceConnection.Create(config);
 
@@ -63,7 +63,7 @@ internal sealed class HttpSourceTask : SourceTask
     }
 
     /// <exception cref="ConfigException">The initial offset is invalid.</exception>
-    public static Position First(ConfigValues config)
+    public static Position ReadInitialPosition(ConfigValues config)
     {
         try
         {
@@ -78,7 +78,7 @@ internal sealed class HttpSourceTask : SourceTask
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
-        var wait = _dueAt - Environment.TickCount64;
+        var wait = _nextRequestAtMs - Environment.TickCount64;
         if (wait > 0)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(Math.Min(wait, MaxWaitMs)), cancellation);
@@ -87,12 +87,12 @@ internal sealed class HttpSourceTask : SourceTask
 
         try
         {
-            var response = await _caller.SendAsync(_request.Make(_progress.Properties, _pages.Link, _pages.Params), cancellation);
-            var records = Read(response);
+            var response = await _caller.SendAsync(_request.CreateCall(_progress.Properties, _pages.Link, _pages.Params), cancellation);
+            var records = ReadResponse(response);
             if (_isFailing)
             {
                 _isFailing = false;
-                _context.ReportStatus(Failure, null);
+                _context.ReportStatus(FailureSubject, null);
             }
 
             return records;
@@ -100,7 +100,7 @@ internal sealed class HttpSourceTask : SourceTask
         catch (RetriableException e)
         {
             _isFailing = true;
-            _context.ReportFailure(Failure, $"Waits for the service: {e.Message}");
+            _context.ReportFailure(FailureSubject, $"Waits for the service: {e.Message}");
             throw;
         }
     }
@@ -111,13 +111,13 @@ internal sealed class HttpSourceTask : SourceTask
         await base.DisposeAsync();
     }
 
-    private List<SourceRecord> Read(HttpResponse response)
+    private List<SourceRecord> ReadResponse(HttpResponse response)
     {
-        if (!_process.Contains(response.Status))
+        if (!_processCodes.Contains(response.Status))
         {
-            if (_skip.Contains(response.Status))
+            if (_skipCodes.Contains(response.Status))
             {
-                EndList(_interval);
+                ScheduleNextListing(_interval);
                 return [];
             }
 
@@ -126,34 +126,34 @@ internal sealed class HttpSourceTask : SourceTask
 
         if (response.Body.Length == 0)
         {
-            return Take(response, default, []);
+            return ProcessPage(response, default, []);
         }
 
         using var json = response.ReadJson();
-        return Take(response, json.RootElement, _reader.Read(json.RootElement));
+        return ProcessPage(response, json.RootElement, _reader.Read(json.RootElement));
     }
 
-    private List<SourceRecord> Take(HttpResponse response, JsonElement json, IReadOnlyList<Item> items)
+    private List<SourceRecord> ProcessPage(HttpResponse response, JsonElement json, IReadOnlyList<Item> items)
     {
         var hasMore = _pages.MoveNext(response, json, items);
         var previousTime = _progress.Time;
-        var records = _progress.Take(items, hasMore, out var isComplete).Select(item => _mapper.Map(item.Item, item.Offset)).ToList();
+        var records = _progress.TakeNewItems(items, hasMore, out var isComplete).Select(item => _mapper.Map(item.Item, item.Offset)).ToList();
         if (hasMore && !isComplete)
         {
-            _dueAt = 0;
+            _nextRequestAtMs = 0;
             return records;
         }
 
         // If the newest record is old, the source is behind: the service returns only part of its backlog each time.
         var isBehind = _progress.Time is { } newest && newest != previousTime && newest < DateTimeOffset.UtcNow - _interval;
-        EndList(isBehind ? _catchUpInterval : _interval);
+        ScheduleNextListing(isBehind ? _catchUpInterval : _interval);
         return records;
     }
 
-    private void EndList(TimeSpan pause)
+    private void ScheduleNextListing(TimeSpan pause)
     {
         _pages.Restart();
         _progress.Restart();
-        _dueAt = Environment.TickCount64 + (long)pause.TotalMilliseconds;
+        _nextRequestAtMs = Environment.TickCount64 + (long)pause.TotalMilliseconds;
     }
 }

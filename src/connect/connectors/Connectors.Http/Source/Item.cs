@@ -14,9 +14,9 @@ internal sealed record Item(string Key, DateTimeOffset? Time, IReadOnlyDictionar
     private const int HashBytes = 6;
 
     /// <summary>A 48-bit hash that distinguishes records with the same timestamp, including two versions of one record.</summary>
-    public long Hash { get; } = HashOf(Key, Value);
+    public long Hash { get; } = ComputeHash(Key, Value);
 
-    public static string KeyFor(JsonElement value) => new Guid(SHA256.HashData(JsonMarshal.GetRawUtf8Value(value)).AsSpan(0, 16)).ToString();
+    public static string DeriveKey(JsonElement value) => new Guid(SHA256.HashData(JsonMarshal.GetRawUtf8Value(value)).AsSpan(0, 16)).ToString();
 
     /// <summary>Encodes hashes in Base64, eight characters each.</summary>
     public static string WriteHashes(ReadOnlySpan<long> hashes)
@@ -52,7 +52,7 @@ internal sealed record Item(string Key, DateTimeOffset? Time, IReadOnlyDictionar
         return hashes;
     }
 
-    private static long HashOf(string key, JsonElement value)
+    private static long ComputeHash(string key, JsonElement value)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         hash.AppendData(Encoding.UTF8.GetBytes(key));

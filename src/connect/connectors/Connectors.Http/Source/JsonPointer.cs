@@ -11,12 +11,12 @@ internal sealed class JsonPointer
 
     private static readonly JsonSerializerOptions Compact = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    private readonly string[] _steps;
+    private readonly string[] _segments;
 
     private JsonPointer(string text, string[] steps)
     {
         Text = text;
-        _steps = steps;
+        _segments = steps;
     }
 
     public static JsonPointer Root { get; } = new("/", []);
@@ -38,7 +38,7 @@ internal sealed class JsonPointer
     /// <returns>Null where there is nothing.</returns>
     public JsonElement? Find(JsonElement json)
     {
-        foreach (var step in _steps)
+        foreach (var step in _segments)
         {
             if (json.ValueKind == JsonValueKind.Object && json.TryGetProperty(step, out var member))
             {
@@ -60,10 +60,10 @@ internal sealed class JsonPointer
 
     /// <exception cref="ConnectException">Nothing is at the pointer. The message describes what the JSON has.</exception>
     public JsonElement Get(JsonElement json, string subject) =>
-        Find(json) ?? throw new ConnectException($"There is nothing at {Text} in {subject}, which {Describe(json)}.");
+        Find(json) ?? throw new ConnectException($"There is nothing at {Text} in {subject}, which {DescribeContent(json)}.");
 
     /// <summary>Strings without their quotes; everything else as compact JSON. Null for JSON null.</summary>
-    public static string? TextOf(JsonElement json) => json.ValueKind switch
+    public static string? ToText(JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.Null or JsonValueKind.Undefined => null,
         JsonValueKind.String => json.GetString(),
@@ -73,7 +73,7 @@ internal sealed class JsonPointer
     private static string UnescapeSegment(string segment) =>
         segment.Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal);
 
-    private static string Describe(JsonElement json) => json.ValueKind switch
+    private static string DescribeContent(JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.Object => $"has {string.Join(", ", json.EnumerateObject().Take(MaxListedMembers).Select(member => member.Name))}",
         JsonValueKind.Array => $"is a list of {json.GetArrayLength()}",

@@ -49,7 +49,7 @@ internal static class Moments
             return false;
         }
 
-        time = InZone(moment, zone);
+        time = ConvertToUtc(moment, zone);
         return true;
     }
 
@@ -57,7 +57,7 @@ internal static class Moments
     public static bool TryRead(string text, string[] formats, TimeZoneInfo zone, out DateTimeOffset time)
     {
         var isRead = DateTime.TryParseExact(text, formats, CultureInfo.InvariantCulture, DateTimeStyles.AdjustToUniversal, out var moment);
-        time = isRead ? InZone(moment, zone) : default;
+        time = isRead ? ConvertToUtc(moment, zone) : default;
         return isRead;
     }
 
@@ -110,7 +110,7 @@ internal static class Moments
         };
     }
 
-    private static DateTimeOffset InZone(DateTime moment, TimeZoneInfo zone)
+    private static DateTimeOffset ConvertToUtc(DateTime moment, TimeZoneInfo zone)
     {
         if (moment.Kind == DateTimeKind.Utc)
         {

@@ -13,14 +13,14 @@ internal sealed class Pages(ConfigValues config)
     private readonly string? _numberParam = config.Find(SourceKeys.NumberParam);
     private readonly int _firstNumber = config.GetInt(SourceKeys.FirstNumber);
     private string? _token;
-    private long _records;
-    private int _number;
-    private long[] _last = [];
+    private long _recordCount;
+    private int _pageCount;
+    private long[] _previousPageHashes = [];
 
     /// <summary>The link of the page to ask for; null for the usual address.</summary>
     public Uri? Link { get; private set; }
 
-    private bool Counts => _offsetParam is not null || _numberParam is not null;
+    private bool UsesCounters => _offsetParam is not null || _numberParam is not null;
 
     /// <summary>The parameters of the page to ask for.</summary>
     public IReadOnlyList<KeyValuePair<string, string>> Params
@@ -28,9 +28,9 @@ internal sealed class Pages(ConfigValues config)
         get
         {
             var result = new List<KeyValuePair<string, string>>();
-            AddTo(result, _nextParam, _token);
-            AddTo(result, _offsetParam, _records.ToString(CultureInfo.InvariantCulture));
-            AddTo(result, _numberParam, (_firstNumber + _number).ToString(CultureInfo.InvariantCulture));
+            AddParameter(result, _nextParam, _token);
+            AddParameter(result, _offsetParam, _recordCount.ToString(CultureInfo.InvariantCulture));
+            AddParameter(result, _numberParam, (_firstNumber + _pageCount).ToString(CultureInfo.InvariantCulture));
             return result;
         }
     }
@@ -40,9 +40,9 @@ internal sealed class Pages(ConfigValues config)
     {
         Link = null;
         _token = null;
-        _records = 0;
-        _number = 0;
-        _last = [];
+        _recordCount = 0;
+        _pageCount = 0;
+        _previousPageHashes = [];
     }
 
     /// <summary>Finds the page after this one, and makes it the next to request.</summary>
@@ -50,28 +50,28 @@ internal sealed class Pages(ConfigValues config)
     /// <exception cref="ConnectException">The next page is the same page, or is on another host.</exception>
     public bool MoveNext(HttpResponse response, JsonElement json, IReadOnlyList<Item> items)
     {
-        if (Counts)
+        if (UsesCounters)
         {
             return TryAdvanceCounters(response, items);
         }
 
-        var next = _nextPointer?.Find(json) is { } found ? JsonPointer.TextOf(found) : null;
+        var next = _nextPointer?.Find(json) is { } found ? JsonPointer.ToText(found) : null;
         return _nextParam is not null ? TryAdvanceToken(response, next) : TryAdvanceLink(response, next);
     }
 
     private bool TryAdvanceCounters(HttpResponse response, IReadOnlyList<Item> items)
     {
         var hashes = items.Select(item => item.Hash).ToArray();
-        if (hashes.Length > 0 && hashes.SequenceEqual(_last))
+        if (hashes.Length > 0 && hashes.SequenceEqual(_previousPageHashes))
         {
             throw new ConnectException(
                 $"{response.Service} responds with the same records again, and not with the next page: "
                 + $"it does not know the parameter {_offsetParam ?? _numberParam}.");
         }
 
-        _last = hashes;
-        _records += items.Count;
-        _number++;
+        _previousPageHashes = hashes;
+        _recordCount += items.Count;
+        _pageCount++;
         return items.Count > 0;
     }
 
@@ -84,7 +84,7 @@ internal sealed class Pages(ConfigValues config)
 
         if (token == _token)
         {
-            throw Same(response);
+            throw CreateRepeatedPageError(response);
         }
 
         _token = token;
@@ -109,7 +109,7 @@ internal sealed class Pages(ConfigValues config)
             link = new UriBuilder(link) { Scheme = Uri.UriSchemeHttps, Port = response.Address.Port }.Uri;
         }
 
-        if (!Addresses.AreOneService(response.Address, link))
+        if (!Addresses.AreSameService(response.Address, link))
         {
             throw new ConnectException(
                 $"{response.Service} names a next page at another service, {ServiceCaller.ServiceOf(link)}. "
@@ -118,16 +118,16 @@ internal sealed class Pages(ConfigValues config)
 
         if (link == response.Address)
         {
-            throw Same(response);
+            throw CreateRepeatedPageError(response);
         }
 
         Link = link;
         return true;
     }
 
-    private static ConnectException Same(HttpResponse response) => new($"{response.Service} names the page that it has just sent as the next one.");
+    private static ConnectException CreateRepeatedPageError(HttpResponse response) => new($"{response.Service} names the page that it has just sent as the next one.");
 
-    private static void AddTo(List<KeyValuePair<string, string>> list, string? name, string? value)
+    private static void AddParameter(List<KeyValuePair<string, string>> list, string? name, string? value)
     {
         if (!string.IsNullOrEmpty(name) && value is not null)
         {

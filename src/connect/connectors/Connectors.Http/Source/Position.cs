@@ -13,13 +13,13 @@ internal sealed class Position
     public const string SeenName = "milena.seen";
 
     /// <summary>The maximum number of hashes stored for one timestamp, because an offset must fit into one record of the offsets topic.</summary>
-    private const int MaxStored = 60_000;
+    private const int MaxStoredHashes = 60_000;
 
-    private static readonly Dictionary<string, string?> Nothing = [];
+    private static readonly Dictionary<string, string?> NoProperties = [];
 
     private readonly Dictionary<long, int> _counts = [];
     private readonly string? _seenKey;
-    private long[] _seen = [];
+    private long[] _seenHashes = [];
     private int _seenCount;
 
     public Position(IReadOnlyDictionary<string, string?> properties) => Properties = properties;
@@ -29,7 +29,7 @@ internal sealed class Position
     {
         foreach (var hash in seen ?? [])
         {
-            Add(hash);
+            AddHash(hash);
         }
 
         _seenKey = seen is null ? properties.GetValueOrDefault(KeyName) : null;
@@ -60,7 +60,7 @@ internal sealed class Position
     }
 
     /// <summary>How many records equal to this one were seen with this timestamp.</summary>
-    public int CountOf(Item item)
+    public int CountSeen(Item item)
     {
         if (_counts.TryGetValue(item.Hash, out var count))
         {
@@ -86,7 +86,7 @@ internal sealed class Position
     }
 
     /// <returns>This position with the item added, or a new position if the item is past it.</returns>
-    public Position Move(Item item)
+    public Position AdvanceTo(Item item)
     {
         var properties = new Dictionary<string, string?>(item.Properties) { [KeyName] = item.Key };
         if (item.Time is { } time)
@@ -94,23 +94,23 @@ internal sealed class Position
             properties[TimeName] = Moments.Write(time);
         }
 
-        var next = IsAt(item) ? this : new Position(Nothing) { Time = item.Time };
+        var next = IsAt(item) ? this : new Position(NoProperties) { Time = item.Time };
         next.Properties = properties;
-        next.Add(item.Hash);
+        next.AddHash(item.Hash);
         return next;
     }
 
     /// <summary>A snapshot to store with a record. It does not change when the position advances.</summary>
-    public IReadOnlyDictionary<string, object?> ToOffset() => new Offset(Properties, _seen, _seenCount);
+    public IReadOnlyDictionary<string, object?> ToOffset() => new Offset(Properties, _seenHashes, _seenCount);
 
-    private void Add(long hash)
+    private void AddHash(long hash)
     {
-        if (_seenCount == _seen.Length)
+        if (_seenCount == _seenHashes.Length)
         {
-            Array.Resize(ref _seen, Math.Max(4, 2 * _seenCount));
+            Array.Resize(ref _seenHashes, Math.Max(4, 2 * _seenCount));
         }
 
-        _seen[_seenCount++] = hash;
+        _seenHashes[_seenCount++] = hash;
         _counts[hash] = _counts.GetValueOrDefault(hash) + 1;
     }
 
@@ -118,32 +118,32 @@ internal sealed class Position
     /// <param name="seen">Shared with the position. Its first entries, up to the count, never change.</param>
     private sealed class Offset(IReadOnlyDictionary<string, string?> properties, long[] seen, int count) : IReadOnlyDictionary<string, object?>
     {
-        private Dictionary<string, object?>? _all;
+        private Dictionary<string, object?>? _entries;
 
-        public int Count => All.Count;
+        public int Count => Entries.Count;
 
-        public IEnumerable<string> Keys => All.Keys;
+        public IEnumerable<string> Keys => Entries.Keys;
 
-        public IEnumerable<object?> Values => All.Values;
+        public IEnumerable<object?> Values => Entries.Values;
 
-        private Dictionary<string, object?> All => _all ??= Write();
+        private Dictionary<string, object?> Entries => _entries ??= BuildEntries();
 
-        public object? this[string key] => All[key];
+        public object? this[string key] => Entries[key];
 
-        public bool ContainsKey(string key) => All.ContainsKey(key);
+        public bool ContainsKey(string key) => Entries.ContainsKey(key);
 
-        public bool TryGetValue(string key, out object? value) => All.TryGetValue(key, out value);
+        public bool TryGetValue(string key, out object? value) => Entries.TryGetValue(key, out value);
 
-        public IEnumerator<KeyValuePair<string, object?>> GetEnumerator() => All.GetEnumerator();
+        public IEnumerator<KeyValuePair<string, object?>> GetEnumerator() => Entries.GetEnumerator();
 
         IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
-        private Dictionary<string, object?> Write()
+        private Dictionary<string, object?> BuildEntries()
         {
             var entries = properties.ToDictionary(property => property.Key, property => (object?)property.Value);
             if (count > 0)
             {
-                var first = Math.Max(0, count - MaxStored);
+                var first = Math.Max(0, count - MaxStoredHashes);
                 entries[SeenName] = Item.WriteHashes(seen.AsSpan(first, count - first));
             }
 

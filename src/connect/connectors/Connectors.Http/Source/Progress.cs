@@ -33,8 +33,8 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
 {
     private Position _position = start;
     private Position _newest = start;
-    private HashSet<long> _lastPage = [];
-    private Item? _held;
+    private HashSet<long> _previousPageHashes = [];
+    private Item? _pendingItem;
 
     public IReadOnlyDictionary<string, string?> Properties => _position.Properties;
 
@@ -46,7 +46,7 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
 
     /// <param name="hasMore">Whether the service has another page of the same list.</param>
     /// <param name="isComplete">Whether this page shows that the remaining pages hold only known records.</param>
-    public IReadOnlyList<NewItem> Take(IReadOnlyList<Item> items, bool hasMore, out bool isComplete)
+    public IReadOnlyList<NewItem> TakeNewItems(IReadOnlyList<Item> items, bool hasMore, out bool isComplete)
     {
         isComplete = false;
         var isSinglePage = !hasMore && !IsWithinList;
@@ -64,17 +64,17 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
     public void Restart()
     {
         _newest = _position;
-        _held = null;
-        _lastPage = [];
+        _pendingItem = null;
+        _previousPageHashes = [];
         IsWithinList = false;
     }
 
     private List<NewItem> TakeInOrder(IReadOnlyList<Item> items)
     {
         var result = new List<NewItem>(items.Count);
-        foreach (var item in FindNew(InOrder(items)))
+        foreach (var item in FindNewItems(SortOldestFirst(items)))
         {
-            _position = _position.Move(item);
+            _position = _position.AdvanceTo(item);
             result.Add(new NewItem(item, _position.ToOffset()));
         }
 
@@ -89,33 +89,33 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
         var listStartOffset = _position.ToOffset();
         var result = new List<NewItem>(items.Count + 1);
         // Skip records of the previous page: records that are added meanwhile push others onto the next page.
-        foreach (var item in FindNew(InOrder(items)).Where(item => !_lastPage.Contains(item.Hash)).ToList())
+        foreach (var item in FindNewItems(SortOldestFirst(items)).Where(item => !_previousPageHashes.Contains(item.Hash)).ToList())
         {
-            if (_held is not null)
+            if (_pendingItem is not null)
             {
-                result.Add(new NewItem(_held, listStartOffset));
+                result.Add(new NewItem(_pendingItem, listStartOffset));
             }
 
-            _held = item;
+            _pendingItem = item;
             if (item.Time is null || _newest.Time is null || item.Time >= _newest.Time)
             {
-                _newest = _newest.Move(item);
+                _newest = _newest.AdvanceTo(item);
             }
         }
 
         // Clone the held record, because it outlives the JSON document of its response.
-        if (_held is not null)
+        if (_pendingItem is not null)
         {
-            _held = _held with { Value = _held.Value.Clone() };
+            _pendingItem = _pendingItem with { Value = _pendingItem.Value.Clone() };
         }
 
-        _lastPage = page;
+        _previousPageHashes = page;
         if (!hasMore)
         {
             _position = _newest;
-            if (_held is not null)
+            if (_pendingItem is not null)
             {
-                result.Add(new NewItem(_held, _position.ToOffset()));
+                result.Add(new NewItem(_pendingItem, _position.ToOffset()));
             }
 
             Restart();
@@ -124,7 +124,7 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
         return result;
     }
 
-    private IEnumerable<Item> InOrder(IReadOnlyList<Item> items)
+    private IEnumerable<Item> SortOldestFirst(IReadOnlyList<Item> items)
     {
         var isDescending = order switch
         {
@@ -137,7 +137,7 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
     }
 
     /// <summary>Filters out known records. If a response has more equal records than were seen before, the extra ones are new.</summary>
-    private List<Item> FindNew(IEnumerable<Item> items)
+    private List<Item> FindNewItems(IEnumerable<Item> items)
     {
         var occurrences = new Dictionary<long, int>();
         return [.. items.Where(IsNew)];
@@ -161,7 +161,7 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
 
             var count = occurrences.GetValueOrDefault(item.Hash) + 1;
             occurrences[item.Hash] = count;
-            return filter != SeenFilter.Time && count > _position.CountOf(item);
+            return filter != SeenFilter.Time && count > _position.CountSeen(item);
         }
     }
 }

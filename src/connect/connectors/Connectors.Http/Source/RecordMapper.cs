@@ -36,7 +36,7 @@ internal sealed class RecordMapper(string topic, string shape)
                     new SourceRecord(Partition, offset, topic, null, JsonData.Read(item.Value), Schema.String, item.Key, Timestamp: time),
                 "StringKvSourceRecordMapper" =>
                     new SourceRecord(
-                        Partition, offset, topic, Schema.String, JsonPointer.TextOf(item.Value) ?? "null", Schema.String, item.Key, Timestamp: time),
+                        Partition, offset, topic, Schema.String, JsonPointer.ToText(item.Value) ?? "null", Schema.String, item.Key, Timestamp: time),
                 _ => CreateRecordWithSchema(item, offset, time),
             };
         }
@@ -50,7 +50,7 @@ internal sealed class RecordMapper(string topic, string shape)
     {
         var value = new Struct(ValueSchema)
         {
-            ["value"] = JsonPointer.TextOf(item.Value) ?? "null",
+            ["value"] = JsonPointer.ToText(item.Value) ?? "null",
             ["key"] = item.Key,
             ["timestamp"] = time.ToUnixTimeMilliseconds(),
         };

@@ -16,8 +16,8 @@ internal sealed class RequestTemplate
     public RequestTemplate(ConfigValues config)
     {
         _method = new HttpMethod(config.GetString(SourceKeys.Method).ToUpperInvariant());
-        _url = Read(config, SourceKeys.Url);
-        _body = Read(config, SourceKeys.Body);
+        _url = ParseTemplate(config, SourceKeys.Url);
+        _body = ParseTemplate(config, SourceKeys.Body);
         foreach (var param in Template.Split(config.GetString(SourceKeys.Params), '&').Where(text => !string.IsNullOrWhiteSpace(text)))
         {
             var parts = Template.Split(param, '=').ToList();
@@ -46,7 +46,7 @@ internal sealed class RequestTemplate
             _headers.Add(("Accept", Template.Parse("application/json, */*;q=0.5")));
         }
 
-        Addresses.Check(SourceKeys.Url, _url);
+        Addresses.CheckTemplate(SourceKeys.Url, _url);
     }
 
     /// <summary>Whether requests contain the offset. Otherwise the service responds with the same list each time.</summary>
@@ -56,13 +56,13 @@ internal sealed class RequestTemplate
     /// <param name="page">A link that takes the place of address and parameters; null for none.</param>
     /// <param name="pageParams">Further parameters.</param>
     /// <exception cref="ConnectException">The address or the body needs a value that is not there yet.</exception>
-    public HttpCall Make(IReadOnlyDictionary<string, string?> offset, Uri? page, IReadOnlyList<KeyValuePair<string, string>> pageParams)
+    public HttpCall CreateCall(IReadOnlyDictionary<string, string?> offset, Uri? page, IReadOnlyList<KeyValuePair<string, string>> pageParams)
     {
-        var address = page ?? MakeAddress(offset, pageParams);
+        var address = page ?? BuildAddress(offset, pageParams);
         var headers = new List<KeyValuePair<string, string>>();
         foreach (var (name, template) in _headers)
         {
-            if (template.Fill(offset, HeaderList.Clean) is { } value)
+            if (template.Fill(offset, HeaderList.ReplaceControlCharacters) is { } value)
             {
                 headers.Add(KeyValuePair.Create(name, value));
             }
@@ -71,14 +71,14 @@ internal sealed class RequestTemplate
         byte[]? body = null;
         if (_body.Text.Length > 0)
         {
-            var text = MakeBody(offset) ?? throw Lacking(SourceKeys.Body, _body, offset);
+            var text = BuildBody(offset) ?? throw CreateMissingValueError(SourceKeys.Body, _body, offset);
             body = Encoding.UTF8.GetBytes(text);
         }
 
         return new HttpCall(_method, address) { Headers = headers, Body = body };
     }
 
-    private static Template Read(ConfigValues config, string name)
+    private static Template ParseTemplate(ConfigValues config, string name)
     {
         try
         {
@@ -90,17 +90,17 @@ internal sealed class RequestTemplate
         }
     }
 
-    private static ConnectException Lacking(string setting, Template template, IReadOnlyDictionary<string, string?> offset) =>
+    private static ConnectException CreateMissingValueError(string setting, Template template, IReadOnlyDictionary<string, string?> offset) =>
         new(
-            $"{setting} needs a value for {template.Missing(offset)}, and no record was read yet. Set the first one: {SourceKeys.InitialOffset}: "
-            + $"{template.Missing(offset).Split(", ")[0]}=…");
+            $"{setting} needs a value for {template.ListMissingProperties(offset)}, and no record was read yet. Set the first one: {SourceKeys.InitialOffset}: "
+            + $"{template.ListMissingProperties(offset).Split(", ")[0]}=…");
 
-    private Uri MakeAddress(IReadOnlyDictionary<string, string?> offset, IReadOnlyList<KeyValuePair<string, string>> pageParams)
+    private Uri BuildAddress(IReadOnlyDictionary<string, string?> offset, IReadOnlyList<KeyValuePair<string, string>> pageParams)
     {
-        var text = _url.Fill(offset, Uri.EscapeDataString) ?? throw Lacking(SourceKeys.Url, _url, offset);
+        var text = _url.Fill(offset, Uri.EscapeDataString) ?? throw CreateMissingValueError(SourceKeys.Url, _url, offset);
         if (_url.UsesOffset)
         {
-            Addresses.CheckSteps(text);
+            Addresses.RejectDotSegments(text);
         }
 
         var fragmentStart = text.IndexOf('#', StringComparison.Ordinal);
@@ -136,7 +136,7 @@ internal sealed class RequestTemplate
         return string.Join('&', pairs);
     }
 
-    private string? MakeBody(IReadOnlyDictionary<string, string?> offset)
+    private string? BuildBody(IReadOnlyDictionary<string, string?> offset)
     {
         if (_mediaType.Contains("json", StringComparison.OrdinalIgnoreCase))
         {

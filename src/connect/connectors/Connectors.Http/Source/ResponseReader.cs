@@ -82,14 +82,14 @@ internal sealed class ResponseReader
         var key = string.Join('+', _keys.Select(ReadText).Where(text => !string.IsNullOrEmpty(text)));
         if (key.Length == 0)
         {
-            key = Item.KeyFor(value);
+            key = Item.DeriveKey(value);
         }
 
         var time = ReadTime(record);
         var properties = _properties.ToDictionary(property => property.Name, property => ReadText(property.Pointer));
         return new Item(key, time, properties, value);
 
-        string? ReadText(JsonPointer pointer) => JsonPointer.TextOf(pointer.Get(record, Subject));
+        string? ReadText(JsonPointer pointer) => JsonPointer.ToText(pointer.Get(record, Subject));
     }
 
     private DateTimeOffset? ReadTime(JsonElement record)
@@ -99,7 +99,7 @@ internal sealed class ResponseReader
             return null;
         }
 
-        var text = JsonPointer.TextOf(_time.Get(record, "a record of the response"))
+        var text = JsonPointer.ToText(_time.Get(record, "a record of the response"))
             ?? throw new ConnectException($"A record of the response has null for its time at {_time.Text}.");
         if (!TryParseTime(text, out var time))
         {

@@ -9,16 +9,16 @@ internal static class SourceConnection
     public static ServiceCaller Create(ConfigValues config)
     {
         var options = new HttpCallerOptions(
-            config.GetMs(SourceKeys.ConnectTimeout), config.GetMs(SourceKeys.ReadTimeout), config.GetLong(SourceKeys.MaxBytes), ProxyOf(config))
+            config.GetMs(SourceKeys.ConnectTimeout), config.GetMs(SourceKeys.ReadTimeout), config.GetLong(SourceKeys.MaxBytes), CreateProxy(config))
         {
             ConnectionTtl = config.GetMs(SourceKeys.ConnectionTtl),
             LimitSetting = SourceKeys.MaxBytes,
             TimeoutSetting = SourceKeys.ReadTimeout,
         };
-        return new ServiceCaller(options, AuthorizationOf(config, options));
+        return new ServiceCaller(options, CreateAuthorization(config, options));
     }
 
-    private static WebProxy? ProxyOf(ConfigValues config)
+    private static WebProxy? CreateProxy(ConfigValues config)
     {
         var host = config.Find(SourceKeys.ProxyHost);
         if (string.IsNullOrEmpty(host))
@@ -35,9 +35,9 @@ internal static class SourceConnection
         return proxy;
     }
 
-    private static Authorization AuthorizationOf(ConfigValues config, HttpCallerOptions options)
+    private static Authorization CreateAuthorization(ConfigValues config, HttpCallerOptions options)
     {
-        var authenticator = SourceKeys.ClassOf(config, SourceKeys.AuthClass);
+        var authenticator = SourceKeys.GetClassName(config, SourceKeys.AuthClass);
         var type = config.GetString(SourceKeys.AuthType).ToLowerInvariant();
         return (authenticator, type) switch
         {

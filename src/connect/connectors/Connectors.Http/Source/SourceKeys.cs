@@ -74,7 +74,7 @@ internal static class SourceKeys
             Default = "", Group = "Request"
         },
         new(Body, ConfigType.String, "The body of the requests.") { Default = "", Group = "Request" },
-        Class(
+        DefineClassKey(
             Templates, "http.request.template.freemarker.BackwardsCompatibleFreeMarkerTemplateFactory",
             "http.request.template.freemarker.FreeMarkerTemplateFactory", "http.request.template.NoTemplateFactory"),
         new(InitialOffset, ConfigType.String, "Where to begin: timestamp=2026-01-01T00:00:00Z, name=value.")
@@ -87,7 +87,7 @@ internal static class SourceKeys
         {
             Default = "None", Group = "Authentication", AllowedValues = ["None", "Basic", "Token", "Token_Endpoint", "OAuth2"],
         },
-        Class(AuthClass, "http.auth.ConfigurableHttpAuthenticator", "http.auth.NoneHttpAuthenticator", "http.auth.BasicHttpAuthenticator"),
+        DefineClassKey(AuthClass, "http.auth.ConfigurableHttpAuthenticator", "http.auth.NoneHttpAuthenticator", "http.auth.BasicHttpAuthenticator"),
         new(User, ConfigType.String, "The user, for Basic.") { Default = "", Group = "Authentication" },
         new(Secret, ConfigType.Password, "The user's password.") { Default = "", Group = "Authentication" },
         new(Token, ConfigType.Password, "The token, for Token.") { Group = "Authentication" },
@@ -141,7 +141,7 @@ internal static class SourceKeys
             Group = "Response", Importance = ConfigImportance.Low
         },
         new(TimePointer, ConfigType.String, "The old way to name the time.") { Group = "Response", Importance = ConfigImportance.Low },
-        Class(
+        DefineClassKey(
             TimeParser, "http.response.timestamp.EpochMillisOrDelegateTimestampParser", "http.response.timestamp.EpochMillisTimestampParser",
             "http.response.timestamp.DateTimeFormatterTimestampParser", "http.response.timestamp.NattyTimestampParser"),
         new(TimePattern, ConfigType.String, "How times are written. Left out, ISO 8601 and numbers of seconds or milliseconds are read.")
@@ -154,15 +154,15 @@ internal static class SourceKeys
             FindProblem = value =>
                 TimeZoneInfo.TryFindSystemTimeZoneById(ZoneIds.ToSystemId((string)value), out _) ? null : "There is no such time zone"
         },
-        Class(Mapper, "http.record.SchemedKvSourceRecordMapper", "http.record.StringKvSourceRecordMapper", "http.record.JsonSourceRecordMapper"),
+        DefineClassKey(Mapper, "http.record.SchemedKvSourceRecordMapper", "http.record.StringKvSourceRecordMapper", "http.record.JsonSourceRecordMapper"),
         new(Order, ConfigType.String, "The order of the list by time. IMPLICIT finds it out.")
         {
             Default = "IMPLICIT", Group = "Response", AllowedValues = ["ASC", "DESC", "IMPLICIT"]
         },
-        Class(
+        DefineClassKey(
             Filter, "http.record.OffsetRecordFilterFactory", "http.record.OffsetTimestampRecordFilterFactory",
             "http.record.PassthroughRecordFilterFactory"),
-        Class(Timer, "timer.AdaptableIntervalTimer", "timer.FixedIntervalTimer"),
+        DefineClassKey(Timer, "timer.AdaptableIntervalTimer", "timer.FixedIntervalTimer"),
         new(Interval, ConfigType.Long, "The time between two requests.")
         {
             Default = "60000", Importance = ConfigImportance.High, Group = "Timer", FindProblem = ConfigChecks.AtLeast(0)
@@ -190,16 +190,16 @@ internal static class SourceKeys
     ];
 
     /// <summary>The class name without its package, for comparison.</summary>
-    public static string ClassOf(ConfigValues config, string name) => SimpleName(config.GetString(name));
+    public static string GetClassName(ConfigValues config, string name) => RemovePackage(config.GetString(name));
 
-    private static string SimpleName(string name) => name[(name.LastIndexOf('.') + 1)..];
+    private static string RemovePackage(string name) => name[(name.LastIndexOf('.') + 1)..];
 
     public static string? FindRangeProblem(object value) => ConfigChecks.ErrorOf(() => StatusCodes.Parse((string)value));
 
     /// <summary>A setting that names a Java class in castorm's connector. Only the classes that ship with that connector are accepted.</summary>
-    private static ConfigKey Class(string name, params string[] classes)
+    private static ConfigKey DefineClassKey(string name, params string[] classes)
     {
-        var simpleNames = classes.Select(SimpleName).ToList();
+        var simpleNames = classes.Select(RemovePackage).ToList();
         var choices = string.Join(", ", simpleNames);
         return new(name, ConfigType.Class, $"One of {choices}.")
         {
@@ -211,7 +211,7 @@ internal static class SourceKeys
 
         string? FindClassProblem(object value)
         {
-            var isKnown = simpleNames.Contains(SimpleName((string)value));
+            var isKnown = simpleNames.Contains(RemovePackage((string)value));
             return isKnown ? null : $"Classes of Java cannot run here. There are {choices}";
         }
     }

@@ -47,7 +47,7 @@ internal sealed class Template
                 break;
             }
 
-            var end = EndOf(text, begin + 2);
+            var end = FindClosingBrace(text, begin + 2);
             template._parts.Add(new Part("", Expression.Parse(text[(begin + 2)..end]), isInQuotes));
             position = end + 1;
         }
@@ -63,7 +63,7 @@ internal sealed class Template
         {
             if (text.AsSpan(i).StartsWith("${", StringComparison.Ordinal))
             {
-                i = EndOf(text, i + 2);
+                i = FindClosingBrace(text, i + 2);
             }
             else if (text[i] == separator)
             {
@@ -84,10 +84,10 @@ internal sealed class Template
     public string? FillJson(IReadOnlyDictionary<string, string?> offset) => Fill(offset, EscapeJson);
 
     /// <summary>Names the properties that the offset lacks, for an error message.</summary>
-    public string Missing(IReadOnlyDictionary<string, string?> offset)
+    public string ListMissingProperties(IReadOnlyDictionary<string, string?> offset)
     {
         var expressions = _parts.Select(part => part.Expression).OfType<Expression>();
-        var missing = expressions.Where(expression => expression.Fill(offset) is null);
+        var missing = expressions.Where(expression => expression.Evaluate(offset) is null);
         return string.Join(", ", missing.Select(expression => expression.Name));
     }
 
@@ -98,10 +98,10 @@ internal sealed class Template
             return JsonEncodedText.Encode(value).Value;
         }
 
-        return IsPlainJson(value) ? value : JsonSerializer.Serialize(value);
+        return IsUnquotedJsonLiteral(value) ? value : JsonSerializer.Serialize(value);
     }
 
-    private static bool IsPlainJson(string value)
+    private static bool IsUnquotedJsonLiteral(string value)
     {
         try
         {
@@ -132,7 +132,7 @@ internal sealed class Template
         return isInQuotes;
     }
 
-    private static int EndOf(string text, int position)
+    private static int FindClosingBrace(string text, int position)
     {
         var quote = '\0';
         for (var i = position; i < text.Length; i++)
@@ -168,7 +168,7 @@ internal sealed class Template
                 continue;
             }
 
-            if (expression.Fill(offset) is not { } value)
+            if (expression.Evaluate(offset) is not { } value)
             {
                 return null;
             }

@@ -12,7 +12,7 @@ internal static class Signatures
     private const long MaxUnixSeconds = 253_402_300_799;
 
     /// <summary>The maximum age of a Stripe signature. It includes the time, so that an intercepted request cannot be replayed later.</summary>
-    private static readonly TimeSpan OldestStripe = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan MaxStripeSignatureAge = TimeSpan.FromMinutes(5);
 
     /// <returns>The reason to reject the request; null if it is valid.</returns>
     public static string? FindProblem(WebhookSettings settings, IHeaderDictionary headers, byte[] body, DateTimeOffset now) => settings.Proof switch
@@ -41,7 +41,7 @@ internal static class Signatures
     private static string? FindGitHubProblem(string secret, string header, byte[] body)
     {
         var signature = header.Replace("sha256=", "", StringComparison.Ordinal);
-        var isValid = Matches(secret, body, signature);
+        var isValid = IsValidSignature(secret, body, signature);
         return isValid ? null : "The header X-Hub-Signature-256 is missing or wrong.";
     }
 
@@ -56,16 +56,16 @@ internal static class Signatures
         }
 
         // While a secret is being rotated, the header has one signature for each of the two secrets.
-        if (!parts.Any(part => part.Name == "v1" && Matches(secret, [.. Encoding.UTF8.GetBytes($"{time}."), .. body], part.Value)))
+        if (!parts.Any(part => part.Name == "v1" && IsValidSignature(secret, [.. Encoding.UTF8.GetBytes($"{time}."), .. body], part.Value)))
         {
             return "The header Stripe-Signature is missing or wrong.";
         }
 
         var age = (now - DateTimeOffset.FromUnixTimeSeconds(seconds)).Duration();
-        return age > OldestStripe ? "The signature is older than five minutes." : null;
+        return age > MaxStripeSignatureAge ? "The signature is older than five minutes." : null;
     }
 
-    private static bool Matches(string secret, byte[] payload, string signature)
+    private static bool IsValidSignature(string secret, byte[] payload, string signature)
     {
         var expected = HMACSHA256.HashData(Encoding.UTF8.GetBytes(secret), payload);
         return CryptographicOperations.FixedTimeEquals(

@@ -19,7 +19,7 @@ internal sealed record WebhookBody(Schema? Schema, object? Value, string? Key)
             if (name == "application/json" || name.EndsWith("+json", StringComparison.Ordinal))
             {
                 using var json = JsonDocument.Parse(Charsets.ToUtf8(body, type?.CharSet));
-                var key = keyPointer?.Find(json.RootElement) is { } found ? JsonPointer.TextOf(found) : null;
+                var key = keyPointer?.Find(json.RootElement) is { } found ? JsonPointer.ToText(found) : null;
                 return new WebhookBody(null, JsonData.Read(json.RootElement), key);
             }
 

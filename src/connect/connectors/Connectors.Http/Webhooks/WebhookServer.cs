@@ -19,7 +19,7 @@ internal sealed class WebhookServer(WebhookSettings settings, IPluginContext tas
     /// <summary>A high limit, because idle connections cost little.</summary>
     private const int MaxConnections = 1000;
 
-    private readonly SemaphoreSlim _places = new(settings.MaxRequests);
+    private readonly SemaphoreSlim _requestSlots = new(settings.MaxRequests);
     private WebApplication? _application;
 
     /// <summary>The address listened on, with the chosen port if port 0 was configured.</summary>
@@ -38,7 +38,7 @@ internal sealed class WebhookServer(WebhookSettings settings, IPluginContext tas
         });
         builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromSeconds(2));
         _application = builder.Build();
-        _application.Run(RespondAsync);
+        _application.Run(HandleRequestAsync);
         try
         {
             await _application.StartAsync(cancellation);
@@ -57,35 +57,35 @@ internal sealed class WebhookServer(WebhookSettings settings, IPluginContext tas
             await _application.DisposeAsync();
         }
 
-        _places.Dispose();
+        _requestSlots.Dispose();
     }
 
-    private static async Task RespondAsync(HttpContext context, int status, string message)
+    private static async Task WriteResponseAsync(HttpContext context, int status, string message)
     {
         context.Response.StatusCode = status;
         await context.Response.WriteAsJsonAsync(
             new Dictionary<string, object> { ["status"] = status, ["message"] = message }, context.RequestAborted);
     }
 
-    private async Task RespondAsync(HttpContext context)
+    private async Task HandleRequestAsync(HttpContext context)
     {
-        if (!_places.Wait(0))
+        if (!_requestSlots.Wait(0))
         {
             context.Response.Headers.RetryAfter = "1";
-            await RespondAsync(context, Status503ServiceUnavailable, "There are too many requests at once. Try again.");
+            await WriteResponseAsync(context, Status503ServiceUnavailable, "There are too many requests at once. Try again.");
             return;
         }
 
         try
         {
-            var (status, message) = await TakeAsync(context);
+            var (status, message) = await ValidateAndDeliverAsync(context);
             if (status is Status400BadRequest or Status413PayloadTooLarge or Status415UnsupportedMediaType)
             {
                 // The body is at fault, so a retry cannot succeed. Other errors are temporary, or the request is not meant as a record.
                 task.ReportDropped($"POST {context.Request.Path} from {context.Connection.RemoteIpAddress}", message);
             }
 
-            await RespondAsync(context, status, message);
+            await WriteResponseAsync(context, status, message);
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
         {
@@ -93,11 +93,11 @@ internal sealed class WebhookServer(WebhookSettings settings, IPluginContext tas
         }
         finally
         {
-            _places.Release();
+            _requestSlots.Release();
         }
     }
 
-    private async Task<(int Status, string Message)> TakeAsync(HttpContext context)
+    private async Task<(int Status, string Message)> ValidateAndDeliverAsync(HttpContext context)
     {
         var request = context.Request;
         if (request.Headers.Origin is [{ } origin] && !settings.AllowsOrigin(origin))
@@ -146,10 +146,10 @@ internal sealed class WebhookServer(WebhookSettings settings, IPluginContext tas
             return (Status400BadRequest, "The body is empty.");
         }
 
-        return await DeliverAsync(request, topic, bytes);
+        return await DeliverRecordAsync(request, topic, bytes);
     }
 
-    private async Task<(int Status, string Message)> DeliverAsync(HttpRequest request, string topic, byte[] bytes)
+    private async Task<(int Status, string Message)> DeliverRecordAsync(HttpRequest request, string topic, byte[] bytes)
     {
         var headers = settings.Headers.SelectMany(name => request.Headers[name].Select(value => new Header(name, Schema.String, value))).ToList();
         using var timeout = new CancellationTokenSource(settings.Timeout);

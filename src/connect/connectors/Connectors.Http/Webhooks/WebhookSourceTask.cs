@@ -6,7 +6,7 @@ namespace Milena.Connectors.Http;
 /// <summary>Passes the webhook's requests to the worker as records, and completes each request when its record has arrived.</summary>
 internal sealed class WebhookSourceTask : SourceTask
 {
-    private const int MaxConcurrency = 1000;
+    private const int MaxBatchSize = 1000;
 
     /// <summary>The worker reports arrived records only between two polls. So polls are short while senders wait for their responses.</summary>
     private static readonly TimeSpan ShortPoll = TimeSpan.FromMilliseconds(2);
@@ -14,15 +14,15 @@ internal sealed class WebhookSourceTask : SourceTask
     private static readonly Dictionary<string, object?> NoOffset = [];
 
     private readonly ConcurrentDictionary<string, IReadOnlyDictionary<string, object?>> _partitions = [];
-    private readonly ConcurrentDictionary<SourceRecord, Delivery> _sent = new(ReferenceEqualityComparer.Instance);
+    private readonly ConcurrentDictionary<SourceRecord, Delivery> _inFlight = new(ReferenceEqualityComparer.Instance);
     private readonly CancellationTokenSource _ending = new();
-    private Channel<Delivery> _taken = null!;
+    private Channel<Delivery> _queue = null!;
     private WebhookServer? _server;
 
     public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
         var settings = WebhookSettings.From(config);
-        _taken = Channel.CreateBounded<Delivery>(new BoundedChannelOptions(settings.MaxRequests) { SingleReader = true });
+        _queue = Channel.CreateBounded<Delivery>(new BoundedChannelOptions(settings.MaxRequests) { SingleReader = true });
         _server = new WebhookServer(settings, context, DeliverAsync);
         await _server.StartAsync(cancellation);
         context.ReportStatus("webhook", $"Listens on {_server.Address.GetLeftPart(UriPartial.Authority)}.");
@@ -31,10 +31,10 @@ internal sealed class WebhookSourceTask : SourceTask
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        waiting.CancelAfter(_sent.IsEmpty ? LongPoll : ShortPoll);
+        waiting.CancelAfter(_inFlight.IsEmpty ? LongPoll : ShortPoll);
         try
         {
-            await _taken.Reader.WaitToReadAsync(waiting.Token);
+            await _queue.Reader.WaitToReadAsync(waiting.Token);
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
@@ -42,14 +42,14 @@ internal sealed class WebhookSourceTask : SourceTask
         }
 
         var records = new List<SourceRecord>();
-        while (records.Count < MaxConcurrency && _taken.Reader.TryRead(out var delivery))
+        while (records.Count < MaxBatchSize && _queue.Reader.TryRead(out var delivery))
         {
             if (delivery.IsGivenUp)
             {
                 continue;
             }
 
-            _sent[delivery.Record] = delivery;
+            _inFlight[delivery.Record] = delivery;
             records.Add(delivery.Record);
         }
 
@@ -60,7 +60,7 @@ internal sealed class WebhookSourceTask : SourceTask
     {
         foreach (var record in records)
         {
-            if (_sent.TryRemove(record, out var delivery))
+            if (_inFlight.TryRemove(record, out var delivery))
             {
                 delivery.Arrived.TrySetResult();
             }
@@ -96,7 +96,7 @@ internal sealed class WebhookSourceTask : SourceTask
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ending.Token);
         try
         {
-            await _taken.Writer.WriteAsync(delivery, waiting.Token);
+            await _queue.Writer.WriteAsync(delivery, waiting.Token);
             await delivery.Arrived.Task.WaitAsync(waiting.Token);
         }
         finally

@@ -27,11 +27,11 @@ internal sealed record Database(Dialect Dialect, string ConnectionString, string
         var text = config.GetString(Url);
         var quotes = !string.Equals(config.Find(Quoting), "never", StringComparison.OrdinalIgnoreCase);
         var ignored = new List<string>();
-        var url = JdbcUrl.IsOne(text) ? JdbcUrl.Parse(text) : null;
+        var url = JdbcUrl.IsJdbcUrl(text) ? JdbcUrl.Parse(text) : null;
         var dialect = url switch
         {
-            null => Dialects.OfConnectionString(text, config.Find(DialectName), quotes, installed ?? []),
-            _ => Dialects.OfScheme(url.Scheme, quotes, installed ?? []),
+            null => Dialects.GetForConnectionString(text, config.Find(DialectName), quotes, installed ?? []),
+            _ => Dialects.GetByScheme(url.Scheme, quotes, installed ?? []),
         };
         try
         {
@@ -40,7 +40,7 @@ internal sealed record Database(Dialect Dialect, string ConnectionString, string
             var user = config.Find(User) ?? urlProperties?.GetValueOrDefault("user");
             var password = config.Find(Secret) ?? urlProperties?.GetValueOrDefault("password");
             dialect.Complete(builder, user, password);
-            var isConfined = DatabaseFiles.FindFreeSql(dialect, config).Count == 0;
+            var isConfined = DatabaseFiles.FindUnconfinedSqlSettings(dialect, config).Count == 0;
             if (isConfined)
             {
                 DatabaseFiles.LockSettings(dialect, builder);

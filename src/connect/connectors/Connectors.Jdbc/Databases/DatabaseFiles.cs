@@ -39,7 +39,7 @@ internal static partial class DatabaseFiles
             return [];
         }
 
-        if (FindFreeSql(database.Dialect, config) is { Count: > 0 } names)
+        if (FindUnconfinedSqlSettings(database.Dialect, config) is { Count: > 0 } names)
         {
             // The URL counts too, or SQL that was stored for a server could be turned to an embedded database.
             return names.Append(Database.Url).Select(name => new ConfigFile(name, Path: null));
@@ -57,7 +57,7 @@ internal static partial class DatabaseFiles
         }
 
         return connection.Keys.Cast<string>()
-            .SelectMany(key => PathsOf(database.Dialect, NormalizeKey(key), $"{connection[key]}"))
+            .SelectMany(key => FindPaths(database.Dialect, NormalizeKey(key), $"{connection[key]}"))
             .Select(path => new ConfigFile(Database.Url, path));
     }
 
@@ -71,7 +71,7 @@ internal static partial class DatabaseFiles
     }
 
     /// <summary>The settings whose SQL may reach any file. SQL that is not found here runs confined.</summary>
-    public static IReadOnlyList<string> FindFreeSql(Dialect dialect, ConfigValues config)
+    public static IReadOnlyList<string> FindUnconfinedSqlSettings(Dialect dialect, ConfigValues config)
     {
         var sqlSettings = SqlKeys.Where(name => !string.IsNullOrWhiteSpace(config.Settings.GetValueOrDefault(name)));
         return dialect.Name switch
@@ -90,7 +90,7 @@ internal static partial class DatabaseFiles
     private static string NormalizeKey(string key) => string.Concat(key.Where(char.IsLetter)).ToLowerInvariant();
 
     /// <returns>Null stands for any file.</returns>
-    private static string?[] PathsOf(Dialect dialect, string key, string value) => (dialect.Name, key) switch
+    private static string?[] FindPaths(Dialect dialect, string key, string value) => (dialect.Name, key) switch
     {
         _ when PathKeys.Contains(key) => value.Length == 0 ? [] : [value],
         ("SQLite", "datasource") when value is "" or ":memory:" => [],

@@ -99,7 +99,7 @@ internal abstract class Dialect
     public string Quote(string name)
     {
         var (open, close) = Quotes;
-        if (!QuotesNames && IsPlain(name))
+        if (!QuotesNames && IsPlainIdentifier(name))
         {
             return name;
         }
@@ -128,7 +128,7 @@ internal abstract class Dialect
         while (await reader.ReadAsync(cancellation))
         {
             tables.Add(new TableEntry(
-                new TableName(TextOf(reader, 0), TextOf(reader, 1), reader.GetString(2)),
+                new TableName(GetStringOrNull(reader, 0), GetStringOrNull(reader, 1), reader.GetString(2)),
                 reader.GetString(3),
                 (Reach)Convert.ToInt32(reader.GetValue(4), CultureInfo.InvariantCulture)));
         }
@@ -366,10 +366,10 @@ internal abstract class Dialect
         return command;
     }
 
-    private static bool IsPlain(string name) =>
+    private static bool IsPlainIdentifier(string name) =>
         name.Length > 0 && !char.IsAsciiDigit(name[0]) && name.All(c => c == '_' || char.IsAsciiLetterOrDigit(c));
 
-    private static string? TextOf(DbDataReader reader, int ordinal) => reader.IsDBNull(ordinal) ? null : reader.GetString(ordinal);
+    private static string? GetStringOrNull(DbDataReader reader, int ordinal) => reader.IsDBNull(ordinal) ? null : reader.GetString(ordinal);
 
     private static bool IsTrue(DbDataReader reader, int ordinal) =>
         !reader.IsDBNull(ordinal) && Convert.ToBoolean(reader.GetValue(ordinal), CultureInfo.InvariantCulture);

@@ -15,30 +15,30 @@ internal static class Dialects
     };
 
     /// <param name="installed">Is only read for a database that is not built in.</param>
-    public static Dialect OfScheme(string scheme, bool quotesNames, IEnumerable<DatabaseDialect> installed) =>
-        Find(scheme, quotesNames, installed) ?? throw new ConfigException(
-            $"No driver for 'jdbc:{scheme}:' is known. There are {string.Join(", ", SchemesOf(installed).Select(item => $"jdbc:{item}:"))}. "
-            + Advice(scheme));
+    public static Dialect GetByScheme(string scheme, bool quotesNames, IEnumerable<DatabaseDialect> installed) =>
+        FindDialect(scheme, quotesNames, installed) ?? throw new ConfigException(
+            $"No driver for 'jdbc:{scheme}:' is known. There are {string.Join(", ", ListSchemes(installed).Select(item => $"jdbc:{item}:"))}. "
+            + GetInstallAdvice(scheme));
 
     /// <param name="name">The value of <c>dialect.name</c>, named as in Confluent's connector. If null or empty, the dialect is guessed.</param>
-    public static Dialect OfConnectionString(string text, string? name, bool quotesNames, IEnumerable<DatabaseDialect> installed)
+    public static Dialect GetForConnectionString(string text, string? name, bool quotesNames, IEnumerable<DatabaseDialect> installed)
     {
         var scheme = (name ?? "").Trim().ToLowerInvariant();
         if (scheme.Length == 0)
         {
-            scheme = Guess(text);
+            scheme = GuessScheme(text);
         }
         else if (scheme.EndsWith(Suffix, StringComparison.Ordinal))
         {
             scheme = scheme[..^Suffix.Length];
         }
 
-        return Find(scheme, quotesNames, installed) ?? throw new ConfigException(
+        return FindDialect(scheme, quotesNames, installed) ?? throw new ConfigException(
             Database.DialectName, name,
-            $"It may be {string.Join(", ", SchemesOf(installed))}, also with DatabaseDialect behind it. {Advice(scheme)}");
+            $"It may be {string.Join(", ", ListSchemes(installed))}, also with DatabaseDialect behind it. {GetInstallAdvice(scheme)}");
     }
 
-    private static Dialect? Find(string scheme, bool quotesNames, IEnumerable<DatabaseDialect> installed) => scheme switch
+    private static Dialect? FindDialect(string scheme, bool quotesNames, IEnumerable<DatabaseDialect> installed) => scheme switch
     {
         "mysql" or "mariadb" => new MySqlDialect { QuotesNames = quotesNames },
         "postgresql" => new PostgreSqlDialect { QuotesNames = quotesNames },
@@ -53,10 +53,10 @@ internal static class Dialects
         return description is null ? null : new InstalledDialect(description) { QuotesNames = quotesNames };
     }
 
-    private static IEnumerable<string> SchemesOf(IEnumerable<DatabaseDialect> installed) =>
+    private static IEnumerable<string> ListSchemes(IEnumerable<DatabaseDialect> installed) =>
         ["mysql", "mariadb", "postgresql", "sqlserver", "sqlite", .. installed.SelectMany(dialect => dialect.Schemes)];
 
-    private static string Advice(string scheme)
+    private static string GetInstallAdvice(string scheme)
     {
         if (Packages.TryGetValue(scheme, out var package))
         {
@@ -67,7 +67,7 @@ internal static class Dialects
     }
 
     /// <summary>Guesses the database from keywords that are typical of its driver's connection strings.</summary>
-    private static string Guess(string text)
+    private static string GuessScheme(string text)
     {
         var names = text.Split(';').Select(pair => pair.Split('=')[0].Trim().Replace(" ", "").ToLowerInvariant()).ToHashSet();
         if (names.Contains("host") || names.Contains("searchpath"))

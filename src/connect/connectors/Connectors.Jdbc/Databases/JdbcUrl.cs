@@ -12,17 +12,17 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
     private const int MySqlPort = 3306;
     private const int PostgreSqlPort = 5432;
 
-    public static bool IsOne(string text) => text.StartsWith(Prefix, StringComparison.OrdinalIgnoreCase);
+    public static bool IsJdbcUrl(string text) => text.StartsWith(Prefix, StringComparison.OrdinalIgnoreCase);
 
     /// <exception cref="ConfigException">The URL is malformed.</exception>
     public static JdbcUrl Parse(string text)
     {
-        var (schemeText, afterScheme) = Split(text[Prefix.Length..], ':');
+        var (schemeText, afterScheme) = SplitAtFirst(text[Prefix.Length..], ':');
         var scheme = schemeText.ToLowerInvariant();
         var rest = afterScheme ?? "";
         return scheme switch
         {
-            "mysql" or "mariadb" => ParseWithQuery(scheme, WithoutVariant(rest), MySqlPort),
+            "mysql" or "mariadb" => ParseWithQuery(scheme, RemoveVariant(rest), MySqlPort),
             "postgresql" => ParseWithQuery(scheme, rest, PostgreSqlPort),
             "sqlserver" => ParseSqlServer(rest),
             "sqlite" => ParseSqlite(rest),
@@ -31,7 +31,7 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
     }
 
     /// <summary>Removes a variant, as in <c>mysql:replication://</c>. Such URLs list several servers; the first that responds is used.</summary>
-    private static string WithoutVariant(string rest)
+    private static string RemoveVariant(string rest)
     {
         var slashes = rest.IndexOf("//", StringComparison.Ordinal);
         return slashes > 0 && rest[slashes - 1] == ':' ? rest[slashes..] : rest;
@@ -39,24 +39,24 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
 
     private static JdbcUrl ParseWithQuery(string scheme, string rest, int port)
     {
-        var (address, query) = Split(rest, '?');
-        var properties = Pairs(query ?? "", '&', Uri.UnescapeDataString);
+        var (address, query) = SplitAtFirst(rest, '?');
+        var properties = ParseProperties(query ?? "", '&', Uri.UnescapeDataString);
         if (!address.StartsWith("//", StringComparison.Ordinal))
         {
             // In PostgreSQL's Java driver, 'jdbc:postgresql:shop' and 'jdbc:postgresql:/' mean localhost.
             if (scheme != "postgresql")
             {
-                throw Malformed(scheme, "//host:port/database");
+                throw CreateMalformedUrlError(scheme, "//host:port/database");
             }
 
             return new JdbcUrl(scheme, [new JdbcHost("localhost", port)], NullIfEmpty(Uri.UnescapeDataString(address.TrimStart('/'))), properties);
         }
 
-        var (authority, path) = Split(address[2..], '/');
+        var (authority, path) = SplitAtFirst(address[2..], '/');
         var at = authority.LastIndexOf('@');
         if (at >= 0)
         {
-            var (user, password) = Split(authority[..at], ':');
+            var (user, password) = SplitAtFirst(authority[..at], ':');
             properties.TryAdd("user", Uri.UnescapeDataString(user));
             if (password is not null)
             {
@@ -75,11 +75,11 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
     {
         if (!rest.StartsWith("//", StringComparison.Ordinal))
         {
-            throw Malformed("sqlserver", "//host:port;databaseName=shop");
+            throw CreateMalformedUrlError("sqlserver", "//host:port;databaseName=shop");
         }
 
-        var (address, settings) = Split(rest[2..], ';');
-        var properties = Pairs(settings ?? "", ';', RemoveBraces);
+        var (address, settings) = SplitAtFirst(rest[2..], ';');
+        var properties = ParseProperties(settings ?? "", ';', RemoveBraces);
         var host = address.Length == 0 ? properties.GetValueOrDefault("serverName", "localhost") : address;
         return new JdbcUrl(
             "sqlserver",
@@ -92,9 +92,9 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
 
     private static JdbcUrl ParseSqlite(string rest)
     {
-        var (file, query) = Split(rest, '?');
+        var (file, query) = SplitAtFirst(rest, '?');
         var database = file.Length == 0 ? ":memory:" : file;
-        return new JdbcUrl("sqlite", [], database, Pairs(query ?? "", '&', Uri.UnescapeDataString));
+        return new JdbcUrl("sqlite", [], database, ParseProperties(query ?? "", '&', Uri.UnescapeDataString));
     }
 
     /// <summary>Only an installed dialect knows the form of its address, so <see cref="Database"/> gets all that precedes the properties.</summary>
@@ -109,12 +109,12 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
             searchStart = Math.Max(closingQuote, 0);
         }
 
-        var (address, query) = Split(rest[searchStart..], '?');
-        return new JdbcUrl(scheme, [], rest[..searchStart] + address, Pairs(query ?? "", '&', Uri.UnescapeDataString));
+        var (address, query) = SplitAtFirst(rest[searchStart..], '?');
+        return new JdbcUrl(scheme, [], rest[..searchStart] + address, ParseProperties(query ?? "", '&', Uri.UnescapeDataString));
     }
 
     /// <summary>Parses name=value pairs. If the separator is a semicolon, a value in braces may contain it.</summary>
-    private static Dictionary<string, string> Pairs(string text, char separator, Func<string, string> decode)
+    private static Dictionary<string, string> ParseProperties(string text, char separator, Func<string, string> decode)
     {
         var pairs = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
         var start = 0;
@@ -132,7 +132,7 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
                 continue;
             }
 
-            var (name, value) = Split(text[start..i], '=');
+            var (name, value) = SplitAtFirst(text[start..i], '=');
             if (name.Trim().Length > 0)
             {
                 pairs[name.Trim()] = decode(value ?? "");
@@ -144,12 +144,12 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
         return pairs;
     }
 
-    private static (string First, string? Second) Split(string text, char separator) =>
+    private static (string First, string? Second) SplitAtFirst(string text, char separator) =>
         text.Split(separator, 2) is [var first, var second] ? (first, second) : (text, null);
 
     private static string? NullIfEmpty(string text) => text.Length == 0 ? null : text;
 
-    private static ConfigException Malformed(string scheme, string form) => new($"The connection URL must look like jdbc:{scheme}:{form}.");
+    private static ConfigException CreateMalformedUrlError(string scheme, string form) => new($"The connection URL must look like jdbc:{scheme}:{form}.");
 }
 
 /// <param name="Port">0 if the URL has no port and the driver must find it.</param>
@@ -160,7 +160,7 @@ internal sealed record JdbcHost(string Name, int Port)
         var colon = text.LastIndexOf(':');
         if (colon < 0 || text.EndsWith(']'))
         {
-            return new JdbcHost(NameOf(text), defaultPort);
+            return new JdbcHost(ParseHostName(text), defaultPort);
         }
 
         if (!int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
@@ -169,10 +169,10 @@ internal sealed record JdbcHost(string Name, int Port)
             throw new ConfigException($"'{text[(colon + 1)..]}' in the connection URL is no port.");
         }
 
-        return new JdbcHost(NameOf(text[..colon]), port);
+        return new JdbcHost(ParseHostName(text[..colon]), port);
     }
 
-    private static string NameOf(string text) => text switch
+    private static string ParseHostName(string text) => text switch
     {
         "" => "localhost",
         ['[', .. var ipv6Address, ']'] => ipv6Address,

@@ -17,7 +17,7 @@ internal sealed class MySqlDialect : Dialect
     private const string LocalTime = "datetime local";
 
     /// <summary>The URL property of MySQL's Java driver that, when false, keeps the server's SQL mode and does not make it strict.</summary>
-    private const string RejectsCutValues = "jdbccomplianttruncation";
+    private const string StrictTruncationProperty = "jdbccomplianttruncation";
 
     public override string Name => "MySQL";
 
@@ -58,7 +58,7 @@ internal sealed class MySqlDialect : Dialect
         """;
 
     /// <summary>The SQL expression that converts a UTC time to the server's local time.</summary>
-    public static string ByServerClock(string time) => $"CONVERT_TZ({time}, '+00:00', {ServerZone})";
+    public static string ToServerLocalTime(string time) => $"CONVERT_TZ({time}, '+00:00', {ServerZone})";
 
     public override DbConnectionStringBuilder BuildConnection(JdbcUrl url, ICollection<string> ignored)
     {
@@ -85,10 +85,10 @@ internal sealed class MySqlDialect : Dialect
                     connection.Password = value;
                     break;
                 case "connecttimeout":
-                    connection.ConnectionTimeout = Seconds(name, value);
+                    connection.ConnectionTimeout = ParseTimeoutSeconds(name, value);
                     break;
                 case "sslmode":
-                    connection.SslMode = SslModeOf(value);
+                    connection.SslMode = ParseSslMode(value);
                     break;
                 case "usessl" when IsTrue(value) && connection.SslMode == MySqlSslMode.Preferred:
                 case "requiressl" when IsTrue(value) && connection.SslMode == MySqlSslMode.Preferred:
@@ -109,7 +109,7 @@ internal sealed class MySqlDialect : Dialect
                 case "usecompression":
                     connection.UseCompression = IsTrue(value);
                     break;
-                case RejectsCutValues:
+                case StrictTruncationProperty:
                     break;
                 default:
                     ignored.Add(name);
@@ -173,7 +173,7 @@ internal sealed class MySqlDialect : Dialect
     /// <remarks>Enables strict mode. Otherwise the server truncates values that do not fit their columns, with only a warning.</remarks>
     public override string? BeforeWriting(JdbcUrl? url)
     {
-        var keepsSqlMode = url?.Properties.GetValueOrDefault(RejectsCutValues) is { } value && !IsTrue(value);
+        var keepsSqlMode = url?.Properties.GetValueOrDefault(StrictTruncationProperty) is { } value && !IsTrue(value);
         return keepsSqlMode ? null : "SET sql_mode = TRIM(LEADING ',' FROM CONCAT(@@sql_mode, ',STRICT_TRANS_TABLES'))";
     }
 
@@ -272,7 +272,7 @@ internal sealed class MySqlDialect : Dialect
     /// <remarks>If the columns mix DATETIME and TIMESTAMP, they are compared in the server's local time, which a DATETIME usually holds.</remarks>
     public override IReadOnlyList<Column> Align(IReadOnlyList<Column> times)
     {
-        if (times.All(column => IsMoment(column.Type)))
+        if (times.All(column => IsTimestampType(column.Type)))
         {
             return times;
         }
@@ -281,12 +281,12 @@ internal sealed class MySqlDialect : Dialect
 
         Column ConvertToLocalTime(Column column)
         {
-            if (!IsMoment(column.Type))
+            if (!IsTimestampType(column.Type))
             {
                 return column;
             }
 
-            return column with { Type = LocalTime, Formula = ByServerClock(Quote(column.Name)) };
+            return column with { Type = LocalTime, Formula = ToServerLocalTime(Quote(column.Name)) };
         }
     }
 
@@ -363,12 +363,12 @@ internal sealed class MySqlDialect : Dialect
 
     private static string GetClockSql(string columnType, TimeZoneInfo? zone, bool isEarly)
     {
-        if (IsMoment(columnType))
+        if (IsTimestampType(columnType))
         {
             return "UTC_TIMESTAMP";
         }
 
-        var local = ByServerClock("UTC_TIMESTAMP");
+        var local = ToServerLocalTime("UTC_TIMESTAMP");
         if (columnType == LocalTime)
         {
             return local;
@@ -383,11 +383,11 @@ internal sealed class MySqlDialect : Dialect
         return string.Create(CultureInfo.InvariantCulture, $"(UTC_TIMESTAMP + INTERVAL {offsetMinutes} MINUTE)");
     }
 
-    private static bool IsMoment(string columnType) => TypeName.Parse(columnType).Word == "timestamp";
+    private static bool IsTimestampType(string columnType) => TypeName.Parse(columnType).Word == "timestamp";
 
     private static bool IsTrue(string value) => value.Equals("true", StringComparison.OrdinalIgnoreCase);
 
-    private static uint Seconds(string name, string milliseconds)
+    private static uint ParseTimeoutSeconds(string name, string milliseconds)
     {
         if (!uint.TryParse(milliseconds, NumberStyles.None, CultureInfo.InvariantCulture, out var value))
         {
@@ -397,7 +397,7 @@ internal sealed class MySqlDialect : Dialect
         return (uint)Math.Ceiling(value / 1000.0);
     }
 
-    private static MySqlSslMode SslModeOf(string value) => value.Replace("-", "_").ToLowerInvariant() switch
+    private static MySqlSslMode ParseSslMode(string value) => value.Replace("-", "_").ToLowerInvariant() switch
     {
         "disabled" or "disable" => MySqlSslMode.None,
         "preferred" => MySqlSslMode.Preferred,

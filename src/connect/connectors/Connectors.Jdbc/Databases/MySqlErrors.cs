@@ -8,7 +8,7 @@ internal static class MySqlErrors
     /// <summary>MariaDB's error for a counter that is used up. It has the SQLSTATE of a value that is out of range.</summary>
     private const int CounterOutOfRange = 167;
 
-    private static readonly HashSet<int> Temporary =
+    private static readonly HashSet<int> TemporaryErrors =
     [
         // The server is read-only, as in a fail-over.
         1036, 1290, 1792, 1836, 1874,
@@ -19,7 +19,7 @@ internal static class MySqlErrors
     ];
 
     /// <summary>Errors about a row whose SQLSTATE is not of the classes 22 and 23.</summary>
-    private static readonly HashSet<int> Data =
+    private static readonly HashSet<int> DataErrors =
     [
         // A value is missing, too large or of another type, or violates a check.
         1118, 1265, 1300, 1364, 1366, 1369, 3819, 3854, 3988,
@@ -27,9 +27,9 @@ internal static class MySqlErrors
         1059, 1060, 1110, 1166,
     ];
 
-    public static bool IsTemporary(Exception error) => error is MySqlException failure && Temporary.Contains(failure.Number);
+    public static bool IsTemporary(Exception error) => error is MySqlException failure && TemporaryErrors.Contains(failure.Number);
 
     public static bool IsDataError(Exception error) =>
         error is MySqlException { Number: not CounterOutOfRange } failure
-        && (failure.SqlState is ['2', '2' or '3', ..] || Data.Contains(failure.Number));
+        && (failure.SqlState is ['2', '2' or '3', ..] || DataErrors.Contains(failure.Number));
 }

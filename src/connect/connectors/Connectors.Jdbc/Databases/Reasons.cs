@@ -5,7 +5,7 @@ internal static class Reasons
     private const int MaxValueLength = 100;
 
     /// <summary>The exception's message, followed by those of its inner exceptions, where some drivers put the real cause.</summary>
-    public static string Of(Exception error)
+    public static string Describe(Exception error)
     {
         var inner = error.InnerException;
         if (inner is null || error.Message.Contains(inner.Message, StringComparison.Ordinal))
@@ -15,11 +15,11 @@ internal static class Reasons
 
         var message = error.Message.TrimEnd();
         var separator = message is [.., '.' or ':'] ? "" : ":";
-        return $"{message}{separator} {Of(inner)}";
+        return $"{message}{separator} {Describe(inner)}";
     }
 
     /// <summary>Formats a value for an error message, and truncates a long one.</summary>
-    public static string Show(object? value)
+    public static string FormatValue(object? value)
     {
         var text = value switch
         {

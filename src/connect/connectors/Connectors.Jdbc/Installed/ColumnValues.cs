@@ -9,13 +9,13 @@ namespace Milena.Connectors.Jdbc;
 internal static partial class ColumnValues
 {
     /// <exception cref="DataException">The column cannot hold the value.</exception>
-    public static object? For(ColumnType column, object? value) => (column.Kind, value) switch
+    public static object? ConvertForColumn(ColumnType column, object? value) => (column.Kind, value) switch
     {
         (_, null) => null,
-        (_, bool flag) when column.IsNumber => For(column, Convert.ToInt64(flag)),
+        (_, bool flag) when column.IsNumber => ConvertForColumn(column, Convert.ToInt64(flag)),
         (ColumnKind.Boolean, _) => ConvertToBoolean(value),
-        _ when column.IsNumber => NumberFor(column.Kind, value),
-        ( >= ColumnKind.Date, _) => TimeFor(column.Kind, value),
+        _ when column.IsNumber => ConvertToNumber(column.Kind, value),
+        ( >= ColumnKind.Date, _) => ConvertToTime(column.Kind, value),
         (ColumnKind.Bytes, byte[] bytes) => bytes,
         (ColumnKind.Bytes, string text) => System.Text.Encoding.UTF8.GetBytes(text),
         (ColumnKind.Bytes, _) => throw new DataException("It is neither bytes nor a text."),
@@ -50,7 +50,7 @@ internal static partial class ColumnValues
         _ => throw new DataException("It is neither true nor false."),
     };
 
-    private static object NumberFor(ColumnKind kind, object value)
+    private static object ConvertToNumber(ColumnKind kind, object value)
     {
         var text = Convert.ToString(value, CultureInfo.InvariantCulture)!;
         if (kind is ColumnKind.Float32 or ColumnKind.Float64)
@@ -99,7 +99,7 @@ internal static partial class ColumnValues
         };
     }
 
-    private static object TimeFor(ColumnKind kind, object value)
+    private static object ConvertToTime(ColumnKind kind, object value)
     {
         var timeOfDay = value switch
         {

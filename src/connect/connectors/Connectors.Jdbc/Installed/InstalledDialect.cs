@@ -12,7 +12,7 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
     /// <summary>The offsets of all time zones are multiples of this.</summary>
     private static readonly TimeSpan ZoneStep = TimeSpan.FromMinutes(15);
 
-    private static readonly string[] PlaceKeys = ["Data Source", "DataSource", "Server", "Host", "Port", "Database"];
+    private static readonly string[] AddressKeys = ["Data Source", "DataSource", "Server", "Host", "Port", "Database"];
 
     private char _marker = description.ParameterMarker ?? '@';
 
@@ -36,7 +36,7 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
 
     public override string? VariableDecimalColumn => ColumnFor(LogicalTypes.DecimalSchema(ColumnType.ScaleWithoutLimit), false, false);
 
-    protected override (char Open, char Close) Quotes { get; } = description.Quotes ?? ProviderSchema.QuotesOf(description.Factory);
+    protected override (char Open, char Close) Quotes { get; } = description.Quotes ?? ProviderSchema.GetQuotes(description.Factory);
 
     protected override string TablesSql => description.TablesSql ?? "";
 
@@ -86,7 +86,7 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
     {
         using var unopenedConnection = Factory.CreateConnection()!;
         unopenedConnection.ConnectionString = connection.ConnectionString;
-        var parts = PlaceKeys.Select(FindSetting)
+        var parts = AddressKeys.Select(FindSetting)
             .Prepend(unopenedConnection.DataSource)
             .Append(unopenedConnection.Database)
             .Where(part => !string.IsNullOrEmpty(part));
@@ -108,8 +108,8 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
 
         if (_typeNames is null)
         {
-            _marker = description.ParameterMarker ?? ProviderSchema.MarkerOf(connection);
-            _typeNames = ProviderSchema.TypeNamesOf(connection);
+            _marker = description.ParameterMarker ?? ProviderSchema.GetParameterMarker(connection);
+            _typeNames = ProviderSchema.GetTypeNames(connection);
         }
     }
 
@@ -137,7 +137,7 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
             return base.ListTablesAsync(connection, cancellation);
         }
 
-        return Task.FromResult(ProviderSchema.TablesOf(connection, Name));
+        return Task.FromResult(ProviderSchema.ListTables(connection, Name));
     }
 
     public override async Task<IReadOnlyList<Column>> ListColumnsAsync(DbConnection connection, TableName table, CancellationToken cancellation)
@@ -149,7 +149,7 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
 
         try
         {
-            return await ProviderSchema.ColumnsOfAsync(connection, Quote(table), isTable: true, description, cancellation);
+            return await ProviderSchema.ListColumnsAsync(connection, Quote(table), isTable: true, description, cancellation);
         }
         catch (DbException e) when (!IsTransient(e))
         {
@@ -163,7 +163,7 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
     }
 
     public override Task<IReadOnlyList<Column>> DescribeQueryAsync(DbConnection connection, string query, CancellationToken cancellation) =>
-        ProviderSchema.ColumnsOfAsync(connection, $"(\n{query}\n) milena_query", isTable: false, description, cancellation);
+        ProviderSchema.ListColumnsAsync(connection, $"(\n{query}\n) milena_query", isTable: false, description, cancellation);
 
     public override async Task<string> FindIncarnationAsync(DbConnection connection, TableName table, CancellationToken cancellation)
     {
@@ -220,7 +220,7 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
 
         if (!WideTime.TryParse(text, out var time, out var offset))
         {
-            throw new DataException($"{Reasons.Show(text)} is no time.");
+            throw new DataException($"{Reasons.FormatValue(text)} is no time.");
         }
 
         return time - (offset ?? TimeSpan.Zero);
@@ -230,7 +230,7 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
     {
         TimeOnly time => time.ToTimeSpan(),
         DateTime time => time.TimeOfDay,
-        string text => ColumnValues.FindTimeOfDay(text) ?? throw new DataException($"{Reasons.Show(text)} is no time of day."),
+        string text => ColumnValues.FindTimeOfDay(text) ?? throw new DataException($"{Reasons.FormatValue(text)} is no time of day."),
         var value => (TimeSpan)value,
     };
 
@@ -283,7 +283,7 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
 
     public override string? ColumnFor(Schema schema, bool isKey, bool hasMicroseconds)
     {
-        var type = StandardTypes.Of(schema);
+        var type = StandardTypes.GetColumnType(schema);
         return description.ColumnFor(type, isKey) ?? StandardTypes.ColumnFor(type, isKey, _typeNames ?? new HashSet<string>());
     }
 
@@ -305,7 +305,7 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
     }
 
     public override void SetValue(DbParameter parameter, Schema schema, object? value, TypeName name, ColumnType column) =>
-        description.SetValue(parameter, ColumnValues.For(column, value), name, column.Kind);
+        description.SetValue(parameter, ColumnValues.ConvertForColumn(column, value), name, column.Kind);
 
     public override bool IsTransient(Exception error) =>
         (error is DbException rejection && description.IsPassing(rejection)) || base.IsTransient(error);

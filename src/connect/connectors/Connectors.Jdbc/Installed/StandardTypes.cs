@@ -6,13 +6,13 @@ namespace Milena.Connectors.Jdbc;
 /// <summary>The types of standard SQL, which count where the dialect of an installed database says nothing else.</summary>
 internal static class StandardTypes
 {
-    private const int Digits = 38;
+    private const int MaxPrecision = 38;
 
     /// <summary>The scale of a new column for decimals without a fixed one.</summary>
-    private const int FreeScale = 18;
+    private const int FallbackScale = 18;
 
     /// <summary>For the values of each .NET type, an SQL type that holds them all.</summary>
-    private static readonly Dictionary<Type, string> Holders = new()
+    private static readonly Dictionary<Type, string> SqlTypesByClrType = new()
     {
         [typeof(bool)] = "boolean",
         [typeof(sbyte)] = "smallint",
@@ -54,9 +54,9 @@ internal static class StandardTypes
 
     /// <summary>The type of a result's column: the provider's name for it, unless that would be misunderstood.</summary>
     /// <param name="values">The .NET type of its values.</param>
-    public static string NameOf(string name, Type values, string? precision, string? scale, DatabaseDialect dialect)
+    public static string ResolveTypeName(string name, Type values, string? precision, string? scale, DatabaseDialect dialect)
     {
-        var standardName = Holders.GetValueOrDefault(values);
+        var standardName = SqlTypesByClrType.GetValueOrDefault(values);
         var standardType = Classify(TypeName.Parse(standardName ?? ""));
         var hasPrecision = standardType.IsNumber && precision is not (null or "0" or "-1") && scale is not null;
         var arguments = hasPrecision ? $"({precision},{scale})" : "";
@@ -77,7 +77,7 @@ internal static class StandardTypes
     }
 
     /// <summary>The column type that a field with this schema needs.</summary>
-    public static ColumnType Of(Schema schema) => (schema.Name, schema.Type) switch
+    public static ColumnType GetColumnType(Schema schema) => (schema.Name, schema.Type) switch
     {
         (LogicalTypes.Decimal, _) => GetDecimalType(LogicalTypes.ScaleOf(schema)),
         (LogicalTypes.Date, _) => ColumnKind.Date,
@@ -97,7 +97,7 @@ internal static class StandardTypes
     /// <param name="known">The names of the types that the provider lists.</param>
     public static string ColumnFor(ColumnType type, bool isKey, IReadOnlySet<string> known)
     {
-        var scale = type.Precision == 0 ? FreeScale : type.Scale;
+        var scale = type.Precision == 0 ? FallbackScale : type.Scale;
         return type.Kind switch
         {
             ColumnKind.Boolean => "BOOLEAN",
@@ -106,7 +106,7 @@ internal static class StandardTypes
             ColumnKind.Int64 => "BIGINT",
             ColumnKind.Float32 => "REAL",
             ColumnKind.Float64 => "DOUBLE PRECISION",
-            ColumnKind.Decimal => string.Create(CultureInfo.InvariantCulture, $"DECIMAL({Digits},{scale})"),
+            ColumnKind.Decimal => string.Create(CultureInfo.InvariantCulture, $"DECIMAL({MaxPrecision},{scale})"),
             ColumnKind.Date => "DATE",
             ColumnKind.Time => "TIME(6)",
             ColumnKind.Timestamp => "TIMESTAMP(6)",
@@ -126,6 +126,6 @@ internal static class StandardTypes
             return new ColumnType(ColumnKind.Decimal, 0, ColumnType.ScaleWithoutLimit);
         }
 
-        return new ColumnType(ColumnKind.Decimal, Digits, Math.Max(scale, 0));
+        return new ColumnType(ColumnKind.Decimal, MaxPrecision, Math.Max(scale, 0));
     }
 }

@@ -18,7 +18,7 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
     /// </summary>
     private const long MinDateInDigits = 10_000_000;
 
-    private readonly TypeName _name = TypeName.Parse(column.Type);
+    private readonly TypeName _typeName = TypeName.Parse(column.Type);
     private readonly ColumnType _type = dialect.Classify(TypeName.Parse(column.Type));
     private readonly Func<object, object>? _convert =
         DebeziumTypes.FindConversion(schema, TypeName.Parse(column.Type), dialect.Classify(TypeName.Parse(column.Type)));
@@ -27,60 +27,60 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
     public string Name => column.Name;
 
     /// <summary>Whether the column is MySQL's YEAR, which the source reads as the first day of that year.</summary>
-    private bool IsYear => _name.Word == "year";
+    private bool IsYear => _typeName.Word == "year";
 
     /// <exception cref="DataException">The column cannot hold the value.</exception>
     public void Set(DbParameter parameter, object? value)
     {
         var logicalValue = value is not null && _convert is not null ? _convert(value) : value;
-        var fitted = Fit(logicalValue);
+        var fitted = ConvertValue(logicalValue);
         if (dialect.StoresEmptyAsNull && fitted is ("" or byte[] { Length: 0 }))
         {
-            Report("holds null in place of an empty value");
+            ReportChangeOnce("holds null in place of an empty value");
         }
 
         try
         {
-            dialect.SetValue(parameter, schema, fitted, _name, _type);
+            dialect.SetValue(parameter, schema, fitted, _typeName, _type);
         }
         catch (DataException e)
         {
-            throw Reject(value, e.Message, e);
+            throw CreateValueError(value, e.Message, e);
         }
 
         // Oracle's DATE has a time of day, in whole seconds.
-        var isDateWithTime = _name.Name == "date" && _type.Kind == ColumnKind.Timestamp;
-        if (isDateWithTime && ColumnValues.For(_type, fitted) is WideTime time && time.Ticks % TimeSpan.TicksPerSecond != 0)
+        var isDateWithTime = _typeName.Name == "date" && _type.Kind == ColumnKind.Timestamp;
+        if (isDateWithTime && ColumnValues.ConvertForColumn(_type, fitted) is WideTime time && time.Ticks % TimeSpan.TicksPerSecond != 0)
         {
-            Report($"drops the fraction of a second from times such as {time}");
+            ReportChangeOnce($"drops the fraction of a second from times such as {time}");
         }
     }
 
-    public DataException Reject(object? value, string reason, Exception? cause = null)
+    public DataException CreateValueError(object? value, string reason, Exception? cause = null)
     {
         var timeFormat = schema.Name == LogicalTypes.Date ? "" : "'T'HH:mm:ss.FFFFFFF'Z'";
-        var text = WideTime.Of(schema, value)?.ToString(timeFormat) ?? Reasons.Show(value);
+        var text = WideTime.Of(schema, value)?.ToString(timeFormat) ?? Reasons.FormatValue(value);
         return new DataException($"The column '{Name}' ({column.Type}) of {table} cannot hold {text}: {reason} {Fix}", cause);
     }
 
-    private static BigDecimal Exact(object number) =>
+    private static BigDecimal ToBigDecimal(object number) =>
         number as BigDecimal? ?? BigDecimal.Parse(Convert.ToString(number, CultureInfo.InvariantCulture)!);
 
     private static bool HasMoreDecimals(BigDecimal number, int scale) =>
         number.Scale > scale && !(number.Unscaled % BigInteger.Pow(10, number.Scale - scale)).IsZero;
 
-    private object? Fit(object? value) => value switch
+    private object? ConvertValue(object? value) => value switch
     {
         DateOnly date when IsYear => date.Year,
         null or DateOnly => value,
-        _ when WideTime.Of(schema, value) is { } time => value is int ? Written(time, null, value) : FitMoment(time, value),
+        _ when WideTime.Of(schema, value) is { } time => value is int ? FormatWideTime(time, null, value) : ConvertInstant(time, value),
         int when schema.Name == LogicalTypes.Time => "24:00:00",
-        string text => FitText(text),
-        sbyte or short or int or long or float or double or BigDecimal => FitNumber(value),
+        string text => ConvertText(text),
+        sbyte or short or int or long or float or double or BigDecimal => ConvertNumber(value),
         _ => value,
     };
 
-    private object FitMoment(WideTime moment, object value)
+    private object ConvertInstant(WideTime moment, object value)
     {
         var needsUtc = _type.Kind == ColumnKind.Moment && !dialect.ReadsOffsets;
         var offset = needsUtc ? TimeSpan.Zero : clock.OffsetAt(moment);
@@ -92,43 +92,43 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
 
         if (!moment.FitsDateTime || dialect.WriteTime(local, offset) is not null)
         {
-            return Written(local, offset, value);
+            return FormatWideTime(local, offset, value);
         }
 
         // Clamp the time. The end of the year 9999 often means "still valid", and only the time zone has moved it out of range.
-        Report($"holds its closest time in place of {local}");
+        ReportChangeOnce($"holds its closest time in place of {local}");
         return new DateTimeOffset(local.Clamped.Ticks, TimeSpan.Zero);
     }
 
-    private object FitText(string text)
+    private object ConvertText(string text)
     {
         if (_type.IsNumber && !dialect.KeepsAnyValue && BigDecimal.TryParse(text, out var number))
         {
-            return FitNumber(number);
+            return ConvertNumber(number);
         }
 
         if (_type.Kind is ColumnKind.Date or ColumnKind.Timestamp or ColumnKind.Moment && !dialect.KeepsAnyValue
             && WideTime.TryParse(text, out var time, out var offset))
         {
-            return FitTimeText(text, time, offset);
+            return ConvertTimeText(text, time, offset);
         }
 
         // PostgreSQL also rejects a string that is too long, but its error names neither the value nor the column.
         if (!dialect.KeepsAnyValue && IsTooLong(text))
         {
-            throw Reject(text, "The text is too long.");
+            throw CreateValueError(text, "The text is too long.");
         }
 
         if (!dialect.HoldsZeroBytes && text.Contains('\0'))
         {
-            throw Reject(text, $"{dialect.Name} has no zero bytes in texts.");
+            throw CreateValueError(text, $"{dialect.Name} has no zero bytes in texts.");
         }
 
         return ReplaceLoneSurrogates(text);
     }
 
     private bool IsTooLong(string text) =>
-        _name is { Word: "character", First: { } maxLength }
+        _typeName is { Word: "character", First: { } maxLength }
         && text.Length > maxLength
         && text.TrimEnd(' ').EnumerateRunes().Count() > maxLength;
 
@@ -146,12 +146,12 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
             return text;
         }
 
-        Report("holds U+FFFD in place of half a character, such as a cut emoji");
+        ReportChangeOnce("holds U+FFFD in place of half a character, such as a cut emoji");
         return repaired;
     }
 
     /// <summary>Converts a string that holds a date or time, unless the server parses it correctly as it is.</summary>
-    private object FitTimeText(string text, WideTime time, TimeSpan? offset)
+    private object ConvertTimeText(string text, WideTime time, TimeSpan? offset)
     {
         if (_type.Kind == ColumnKind.Date)
         {
@@ -160,12 +160,12 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
                 return time.Year;
             }
 
-            return time.FitsDateTime ? text : Written(time, null, text);
+            return time.FitsDateTime ? text : FormatWideTime(time, null, text);
         }
 
         if (offset is null && _type.Kind == ColumnKind.Timestamp)
         {
-            return time.FitsDateTime ? text : Written(time, TimeSpan.Zero, text);
+            return time.FitsDateTime ? text : FormatWideTime(time, TimeSpan.Zero, text);
         }
 
         if (dialect.ReadsOffsets && time.FitsDateTime)
@@ -174,19 +174,19 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
         }
 
         var utc = offset is { } utcOffset ? time - utcOffset : clock.ToUtc(time);
-        return FitMoment(utc, text);
+        return ConvertInstant(utc, text);
     }
 
-    private string Written(WideTime time, TimeSpan? offset, object value) =>
-        dialect.WriteTime(time, offset) ?? throw Reject(value, $"{dialect.Name} has no such year.");
+    private string FormatWideTime(WideTime time, TimeSpan? offset, object value) =>
+        dialect.WriteTime(time, offset) ?? throw CreateValueError(value, $"{dialect.Name} has no such year.");
 
-    private object FitNumber(object value)
+    private object ConvertNumber(object value)
     {
         if (IsNotFinite(value))
         {
             if (!dialect.Holds(Convert.ToDouble(value, CultureInfo.InvariantCulture)))
             {
-                throw Reject(value, $"{dialect.Name} has no such number.");
+                throw CreateValueError(value, $"{dialect.Name} has no such number.");
             }
 
             return value;
@@ -195,12 +195,12 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
         var isWhole = value is sbyte or short or int or long;
         return _type.Kind switch
         {
-            ColumnKind.Float32 or ColumnKind.Float64 => FitFloat(value),
-            _ when dialect.KeepsAnyValue => IsStoredAsFloat(value) ? FitFloat(value) : value,
-            ColumnKind.Decimal => FitDecimal(value),
-            _ when _type.IsNumber && !isWhole => FitWhole(value),
+            ColumnKind.Float32 or ColumnKind.Float64 => ConvertToFloat(value),
+            _ when dialect.KeepsAnyValue => IsStoredAsFloat(value) ? ConvertToFloat(value) : value,
+            ColumnKind.Decimal => ConvertToDecimal(value),
+            _ when _type.IsNumber && !isWhole => ConvertToInteger(value),
             ColumnKind.Date when isWhole && !IsYear && IsTooSmallForDate(value) =>
-                throw Reject(value, "A number without a schema is no date. Dates need a converter that keeps schemas."),
+                throw CreateValueError(value, "A number without a schema is no date. Dates need a converter that keeps schemas."),
             _ => value,
         };
     }
@@ -217,11 +217,11 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
         && value is BigDecimal number
         && !long.TryParse(number.ToString(), CultureInfo.InvariantCulture, out _);
 
-    private BigDecimal FitWhole(object value)
+    private BigDecimal ConvertToInteger(object value)
     {
-        if (HasMoreDecimals(Exact(value), 0))
+        if (HasMoreDecimals(ToBigDecimal(value), 0))
         {
-            throw Reject(value, "The decimals would be lost.");
+            throw CreateValueError(value, "The decimals would be lost.");
         }
 
         if (value is BigDecimal number)
@@ -232,30 +232,30 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
         return new BigDecimal(new BigInteger(Convert.ToDouble(value, CultureInfo.InvariantCulture)), 0);
     }
 
-    private object FitDecimal(object value)
+    private object ConvertToDecimal(object value)
     {
-        var number = Exact(value);
+        var number = ToBigDecimal(value);
         var digits = _type.Precision - _type.Scale + number.Scale;
         if (_type.Precision > 0 && BigInteger.Abs(number.Unscaled) >= BigInteger.Pow(10, Math.Max(digits, 0)))
         {
-            throw Reject(number, "The number has too many digits.");
+            throw CreateValueError(number, "The number has too many digits.");
         }
 
         if (_type.Precision > 0 && HasMoreDecimals(number, _type.Scale))
         {
             if (_type.Scale == 0)
             {
-                throw Reject(number, "The decimals would be lost.");
+                throw CreateValueError(number, "The decimals would be lost.");
             }
 
-            Report($"rounds numbers such as {Reasons.Show(number)}");
+            ReportChangeOnce($"rounds numbers such as {Reasons.FormatValue(number)}");
         }
 
         // Send a float or double as a decimal, because PostgreSQL's own conversion keeps only 15 digits.
         return value is float or double ? number : value;
     }
 
-    private object FitFloat(object value)
+    private object ConvertToFloat(object value)
     {
         var isSingle = _type.Kind == ColumnKind.Float32;
         if (value is float single)
@@ -269,30 +269,30 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
             return value;
         }
 
-        var exact = Exact(value);
+        var exact = ToBigDecimal(value);
         var wide = double.Parse(exact.ToString(), CultureInfo.InvariantCulture);
         var stored = isSingle ? (object)(float)wide : wide;
         if (stored is float.PositiveInfinity or float.NegativeInfinity or double.PositiveInfinity or double.NegativeInfinity)
         {
-            throw Reject(value, "The number is out of range.");
+            throw CreateValueError(value, "The number is out of range.");
         }
 
-        var rounded = Exact(stored);
+        var rounded = ToBigDecimal(stored);
         var scale = Math.Max(exact.Scale, rounded.Scale);
         if (exact.WithScale(scale) != rounded.WithScale(scale))
         {
             if (value is long && !isSingle)
             {
-                throw Reject(value, "The last digits would be lost.");
+                throw CreateValueError(value, "The last digits would be lost.");
             }
 
-            Report($"rounds numbers such as {Reasons.Show(value)}");
+            ReportChangeOnce($"rounds numbers such as {Reasons.FormatValue(value)}");
         }
 
         return value;
     }
 
-    private void Report(string change)
+    private void ReportChangeOnce(string change)
     {
         if (!_hasReported)
         {

@@ -33,16 +33,16 @@ internal static class DebeziumTypes
     /// <returns>Null for other types, and where the column has the underlying type: a column of numbers gets a time's number.</returns>
     public static Func<object, object>? FindConversion(Schema schema, TypeName name, ColumnType column) => (schema.Name, schema.Type) switch
     {
-        (VariableDecimal, SchemaType.Struct) when IsDecimalColumn(name, column) => value => DecimalOf((Struct)value),
-        (VariableDecimal, SchemaType.Struct) => value => JsonText.Of(value, schema),
+        (VariableDecimal, SchemaType.Struct) when IsDecimalColumn(name, column) => value => ReadVariableDecimal((Struct)value),
+        (VariableDecimal, SchemaType.Struct) => value => JsonText.Serialize(value, schema),
         _ when column.IsNumber => null,
         ($"{Time}Date", SchemaType.Int32) => value => WideTime.OfDays((int)value).ToString(""),
-        ($"{Time}Time", SchemaType.Int32) => value => TimeOfDay((int)value * TimeSpan.TicksPerMillisecond),
-        ($"{Time}MicroTime", SchemaType.Int64) => value => TimeOfDay((long)value * TimeSpan.TicksPerMicrosecond),
-        ($"{Time}NanoTime", SchemaType.Int64) => value => TimeOfDay((long)value / TimeSpan.NanosecondsPerTick),
-        ($"{Time}Timestamp", SchemaType.Int64) => value => Timestamp((long)value, perSecond: 1_000),
-        ($"{Time}MicroTimestamp", SchemaType.Int64) => value => Timestamp((long)value, perSecond: 1_000_000),
-        ($"{Time}NanoTimestamp", SchemaType.Int64) => value => Timestamp((long)value, perSecond: 1_000_000_000),
+        ($"{Time}Time", SchemaType.Int32) => value => FormatTimeOfDay((int)value * TimeSpan.TicksPerMillisecond),
+        ($"{Time}MicroTime", SchemaType.Int64) => value => FormatTimeOfDay((long)value * TimeSpan.TicksPerMicrosecond),
+        ($"{Time}NanoTime", SchemaType.Int64) => value => FormatTimeOfDay((long)value / TimeSpan.NanosecondsPerTick),
+        ($"{Time}Timestamp", SchemaType.Int64) => value => FormatTimestamp((long)value, perSecond: 1_000),
+        ($"{Time}MicroTimestamp", SchemaType.Int64) => value => FormatTimestamp((long)value, perSecond: 1_000_000),
+        ($"{Time}NanoTimestamp", SchemaType.Int64) => value => FormatTimestamp((long)value, perSecond: 1_000_000_000),
         // PostgreSQL would take the bare number for seconds.
         ($"{Time}MicroDuration", SchemaType.Int64) when name.Word == "interval" =>
             value => string.Create(CultureInfo.InvariantCulture, $"{value} microseconds"),
@@ -50,25 +50,25 @@ internal static class DebeziumTypes
         ($"{Time}IsoDate" or $"{Time}IsoTime" or $"{Time}IsoTimestamp", SchemaType.String) when column.Kind != ColumnKind.String =>
             value => ((string)value).TrimEnd('Z'),
         ("io.debezium.data.Bits", SchemaType.Bytes) when name is { Name: "bit", First: { } length } =>
-            value => column.Kind == ColumnKind.Bytes ? Enumerable.Reverse((byte[])value).ToArray() : Bits((byte[])value, length),
+            value => column.Kind == ColumnKind.Bytes ? Enumerable.Reverse((byte[])value).ToArray() : FormatBits((byte[])value, length),
         _ => null,
     };
 
     private static bool IsDecimalColumn(TypeName name, ColumnType column) =>
         column.IsNumber || name.Word.Equals(DecimalText, StringComparison.OrdinalIgnoreCase);
 
-    private static BigDecimal DecimalOf(Struct value)
+    private static BigDecimal ReadVariableDecimal(Struct value)
     {
         if (value["value"] is not byte[] digits || value["scale"] is not int scale)
         {
-            throw new DataException($"{Reasons.Show(value)} is no {VariableDecimal}: it needs a value and a scale.");
+            throw new DataException($"{Reasons.FormatValue(value)} is no {VariableDecimal}: it needs a value and a scale.");
         }
 
         return new BigDecimal(new BigInteger(digits, isBigEndian: true), scale);
     }
 
     /// <summary>A string, because the time may be 24:00, and from MySQL any duration.</summary>
-    private static string TimeOfDay(long ticks)
+    private static string FormatTimeOfDay(long ticks)
     {
         var time = new TimeSpan(ticks).Duration();
         var sign = ticks < 0 ? "-" : "";
@@ -77,7 +77,7 @@ internal static class DebeziumTypes
     }
 
     /// <summary>A string without an offset: the number is the reading of a clock, which no time zone may shift.</summary>
-    private static string Timestamp(long count, long perSecond)
+    private static string FormatTimestamp(long count, long perSecond)
     {
         // The infinite times have the same numbers in every unit.
         var time = WideTime.OfMilliseconds(count);
@@ -90,6 +90,6 @@ internal static class DebeziumTypes
     }
 
     /// <param name="bytes">The lowest bits come first.</param>
-    private static string Bits(byte[] bytes, int length) =>
+    private static string FormatBits(byte[] bytes, int length) =>
         new BigInteger(bytes, isUnsigned: true).ToString("B", CultureInfo.InvariantCulture).TrimStart('0').PadLeft(length, '0');
 }

@@ -10,7 +10,7 @@ namespace Milena.Connectors.Jdbc;
 internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : BatchSinkTask("database")
 {
     /// <summary>Each partition's offset in the offset table. Earlier records are skipped if they are delivered again.</summary>
-    private readonly Dictionary<SinkPartition, long?> _written = [];
+    private readonly Dictionary<SinkPartition, long?> _storedOffsets = [];
 
     private Database _database = null!;
     private SinkSettings _settings = null!;
@@ -19,7 +19,7 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
     private RowWriter _writer = null!;
     private OffsetTable? _offsets;
     private DbConnection? _connection;
-    private int? _retries;
+    private int? _maxRetries;
     private int _failures;
 
     /// <summary>Whether the tables were read again during this batch.</summary>
@@ -29,12 +29,12 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
 
     public override async ValueTask OpenAsync(IReadOnlyCollection<SinkPartition> partitions, CancellationToken cancellation)
     {
-        Forget(partitions);
+        ForgetStoredOffsets(partitions);
         try
         {
             foreach (var partition in partitions)
             {
-                if (await WrittenAsync(partition, cancellation) is { } next)
+                if (await FindStoredOffsetAsync(partition, cancellation) is { } next)
                 {
                     Context.Seek(partition, next);
                 }
@@ -46,12 +46,12 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
             await DisconnectAsync();
         }
 
-        await LetOthersInAsync();
+        await ReleaseExclusiveConnectionAsync();
     }
 
     public override ValueTask CloseAsync(IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation)
     {
-        Forget(partitions);
+        ForgetStoredOffsets(partitions);
         return base.CloseAsync(partitions, areLost, cancellation);
     }
 
@@ -73,10 +73,10 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
             _offsets = new OffsetTable(_database.Dialect, config.GetString(SinkSettings.OffsetTableKey), Context.ConnectorName);
         }
 
-        _retries = config.Find(SinkSettings.RetriesKey) is null ? null : config.GetInt(SinkSettings.RetriesKey);
+        _maxRetries = config.Find(SinkSettings.RetriesKey) is null ? null : config.GetInt(SinkSettings.RetriesKey);
         if (config.Find(SourceConfig.Attempts) is not null)
         {
-            _retries = Math.Min(_retries ?? int.MaxValue, config.GetInt(SourceConfig.Attempts) - 1);
+            _maxRetries = Math.Min(_maxRetries ?? int.MaxValue, config.GetInt(SourceConfig.Attempts) - 1);
         }
 
         return Task.CompletedTask;
@@ -89,7 +89,7 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
             var unwritten = new List<SinkRecord>(records.Count);
             foreach (var record in records)
             {
-                var nextOffset = await WrittenAsync(PartitionOf(record), cancellation) ?? 0;
+                var nextOffset = await FindStoredOffsetAsync(GetPartition(record), cancellation) ?? 0;
                 if (record.Origin.Offset >= nextOffset)
                 {
                     unwritten.Add(record);
@@ -99,26 +99,26 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
             foreach (var batch in unwritten.Chunk(_settings.BatchSize))
             {
                 _hasFreshTables = false;
-                await WriteBatchAsync(batch, record => record, part => CommitAsync(part, cancellation), cancellation);
+                await WriteBatchAsync(batch, record => record, part => CommitBatchAsync(part, cancellation), cancellation);
             }
         }
         catch (Exception e) when (e is not ConnectException && IsTemporary(e) && !cancellation.IsCancellationRequested)
         {
             await DisconnectAsync();
             _failures++;
-            if (_retries is { } maxRetries && _failures > maxRetries)
+            if (_maxRetries is { } maxRetries && _failures > maxRetries)
             {
-                throw new ConnectException($"{_database.Where} was away {_failures} times ({SinkSettings.RetriesKey}): {Reasons.Of(e)}", e);
+                throw new ConnectException($"{_database.Where} was away {_failures} times ({SinkSettings.RetriesKey}): {Reasons.Describe(e)}", e);
             }
 
-            throw new RetriableException(Reasons.Of(e), e);
+            throw new RetriableException(Reasons.Describe(e), e);
         }
         catch (DbException e)
         {
-            throw new ConnectException($"{_database.Where} cannot write the records: {Reasons.Of(e)}", e);
+            throw new ConnectException($"{_database.Where} cannot write the records: {Reasons.Describe(e)}", e);
         }
 
-        await LetOthersInAsync();
+        await ReleaseExclusiveConnectionAsync();
         _failures = 0;
     }
 
@@ -127,14 +127,14 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
         await base.RejectAsync(record, cause, cancellation);
         if (_offsets is not null)
         {
-            await TransactAsync([], [record], cancellation);
+            await WriteInTransactionAsync([], [record], cancellation);
         }
     }
 
-    private static SinkPartition PartitionOf(SinkRecord record) => new(record.Origin.Topic, record.Origin.Partition);
+    private static SinkPartition GetPartition(SinkRecord record) => new(record.Origin.Topic, record.Origin.Partition);
 
     /// <exception cref="BatchRejectedException">Nothing was written, and the halves may be tried.</exception>
-    private async Task CommitAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
+    private async Task CommitBatchAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
     {
         bool wasWritten;
         try
@@ -144,9 +144,9 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
         catch (Exception e) when (!_hasFreshTables && MayBeCausedByChangedTable(e))
         {
             // A table may have changed since its statements were built.
-            _tables.Forget();
+            _tables.ClearCache();
             _hasFreshTables = true;
-            await CommitAsync(records, cancellation);
+            await CommitBatchAsync(records, cancellation);
             return;
         }
         catch (BatchRejectedException e) when (!Context.SkipsBadRecords && records.Count > 1)
@@ -184,7 +184,7 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
         try
         {
             // Tables are created and altered before the transaction, because DDL would commit it in MySQL.
-            foreach (var row in records.Select(_factory.Make))
+            foreach (var row in records.Select(_factory.CreateRow))
             {
                 if (await _tables.PrepareAsync(connection, row, cancellation) is not { } statements)
                 {
@@ -201,7 +201,7 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
             }
 
             var completedRecords = isDryRun ? null : records;
-            await TransactAsync(rows, completedRecords, cancellation);
+            await WriteInTransactionAsync(rows, completedRecords, cancellation);
             return true;
         }
         catch (Exception e) when (IsDataError(e))
@@ -217,7 +217,7 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
     }
 
     /// <param name="completedRecords">The records whose offsets are stored with the rows. If null, the transaction is rolled back.</param>
-    private async Task TransactAsync(IReadOnlyList<Row> rows, IReadOnlyList<SinkRecord>? completedRecords, CancellationToken cancellation)
+    private async Task WriteInTransactionAsync(IReadOnlyList<Row> rows, IReadOnlyList<SinkRecord>? completedRecords, CancellationToken cancellation)
     {
         var connection = await ConnectAsync(cancellation);
         await using var transaction = await connection.BeginTransactionAsync(cancellation);
@@ -230,13 +230,13 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
 
         var trackedRecords = _offsets is null ? [] : completedRecords;
         var nextOffsets = trackedRecords
-            .GroupBy(PartitionOf)
+            .GroupBy(GetPartition)
             .ToDictionary(group => group.Key, group => group.Last().Origin.Offset + 1);
         foreach (var (partition, offset) in nextOffsets)
         {
-            if (!await _offsets!.TryMoveAsync(connection, transaction, partition, _written[partition], offset, cancellation))
+            if (!await _offsets!.TryMoveAsync(connection, transaction, partition, _storedOffsets[partition], offset, cancellation))
             {
-                _written.Remove(partition);
+                _storedOffsets.Remove(partition);
                 throw new RetriableException(
                     $"Another task has written records of {partition.Topic}-{partition.Partition}. This one goes on behind them.");
             }
@@ -245,19 +245,19 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
         await transaction.CommitAsync(cancellation);
         foreach (var (partition, offset) in nextOffsets)
         {
-            _written[partition] = offset;
+            _storedOffsets[partition] = offset;
         }
     }
 
     /// <returns>The offset after the last record written; null if none was written yet, or there is no offset table.</returns>
-    private async ValueTask<long?> WrittenAsync(SinkPartition partition, CancellationToken cancellation)
+    private async ValueTask<long?> FindStoredOffsetAsync(SinkPartition partition, CancellationToken cancellation)
     {
-        if (!_written.TryGetValue(partition, out var next) && _offsets is not null)
+        if (!_storedOffsets.TryGetValue(partition, out var next) && _offsets is not null)
         {
             var connection = await ConnectAsync(cancellation);
             await _offsets.CreateAsync(connection, cancellation);
             next = await _offsets.FindAsync(connection, partition, cancellation);
-            _written[partition] = next;
+            _storedOffsets[partition] = next;
         }
 
         return next;
@@ -291,15 +291,15 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
         }
         catch (DbException e) when (!_database.Dialect.IsTransient(e))
         {
-            throw new ConnectException($"{_database.Where} refuses the connection: {Reasons.Of(e)}", e);
+            throw new ConnectException($"{_database.Where} refuses the connection: {Reasons.Describe(e)}", e);
         }
     }
 
-    private void Forget(IEnumerable<SinkPartition> partitions)
+    private void ForgetStoredOffsets(IEnumerable<SinkPartition> partitions)
     {
         foreach (var partition in partitions)
         {
-            _written.Remove(partition);
+            _storedOffsets.Remove(partition);
         }
     }
 
@@ -319,14 +319,14 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
 
     private bool IsTemporary(Exception error) => _database.Dialect.IsTransient(error) || _connection is { State: not ConnectionState.Open };
 
-    private ValueTask LetOthersInAsync() => _database.Dialect.LocksOthersOut ? DisconnectAsync() : ValueTask.CompletedTask;
+    private ValueTask ReleaseExclusiveConnectionAsync() => _database.Dialect.LocksOthersOut ? DisconnectAsync() : ValueTask.CompletedTask;
 
     private async ValueTask DisconnectAsync()
     {
-        _tables?.Forget();
+        _tables?.ClearCache();
 
         // Only the offset table shows whether the last transaction was committed, so read it again.
-        _written.Clear();
+        _storedOffsets.Clear();
         if (_connection is { } connection)
         {
             _connection = null;

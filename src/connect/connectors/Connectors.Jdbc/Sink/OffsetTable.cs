@@ -38,7 +38,7 @@ internal sealed class OffsetTable(Dialect dialect, string name, string connector
             // Another task may have created it at the same time.
             if ((await dialect.ListColumnsAsync(connection, _table, cancellation)).Count == 0)
             {
-                throw new ConnectException($"The table {_table} for offsets cannot be created: {Reasons.Of(e)}", e);
+                throw new ConnectException($"The table {_table} for offsets cannot be created: {Reasons.Describe(e)}", e);
             }
         }
     }
@@ -48,7 +48,7 @@ internal sealed class OffsetTable(Dialect dialect, string name, string connector
     {
         await using var command = connection.CreateCommand();
         command.CommandText =
-            $"SELECT {dialect.Quote("next_offset")} FROM {dialect.Quote(_table)} WHERE {Where(new Parameters(dialect, command), partition)}";
+            $"SELECT {dialect.Quote("next_offset")} FROM {dialect.Quote(_table)} WHERE {BuildKeyCondition(new Parameters(dialect, command), partition)}";
         var value = await command.ExecuteScalarAsync(cancellation);
         return value is null or DBNull ? null : Convert.ToInt64(value, CultureInfo.InvariantCulture);
     }
@@ -72,7 +72,7 @@ internal sealed class OffsetTable(Dialect dialect, string name, string connector
         else
         {
             command.CommandText = $"UPDATE {dialect.Quote(_table)} SET {offset} = {parameters.Add(next)} "
-                + $"WHERE {Where(parameters, partition)} AND {offset} = {parameters.Add(last)}";
+                + $"WHERE {BuildKeyCondition(parameters, partition)} AND {offset} = {parameters.Add(last)}";
         }
 
         try
@@ -102,7 +102,7 @@ internal sealed class OffsetTable(Dialect dialect, string name, string connector
         return MaxNameLengthOfInstalledDialects;
     }
 
-    private string Where(Parameters parameters, SinkPartition partition) =>
+    private string BuildKeyCondition(Parameters parameters, SinkPartition partition) =>
         $"{dialect.Quote("connector")} = {parameters.Add(connector)} AND {dialect.Quote("topic")} = {parameters.Add(partition.Topic)} "
         + $"AND {dialect.Quote("partition_id")} = {parameters.Add(partition.Partition)}";
 }

@@ -25,7 +25,7 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
     private readonly Dictionary<string, TableName> _tables = [];
 
     /// <exception cref="DataException">The record does not fit the settings.</exception>
-    public Row Make(SinkRecord record)
+    public Row CreateRow(SinkRecord record)
     {
         var isDelete = record.Value is null;
         if (isDelete && !settings.Deletes)
@@ -33,14 +33,14 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
             throw new DataException($"A record without a value has no row. {SinkSettings.DeletesKey}=true deletes the row of its key.");
         }
 
-        var key = JsonText.WithFields(record.Key);
-        var value = JsonText.WithFields(record.Value);
+        var key = JsonText.ConvertMapToStruct(record.Key);
+        var value = JsonText.ConvertMapToStruct(record.Value);
         if (settings.Keys == KeyMode.RecordKey && key is null)
         {
             throw new DataException($"The record has no key, and {SinkSettings.KeyModeKey}=record_key needs one.");
         }
 
-        var keySchema = (key as Struct)?.Schema ?? record.KeySchema ?? JsonText.SchemaOf(key);
+        var keySchema = (key as Struct)?.Schema ?? record.KeySchema ?? JsonText.InferSchema(key);
         var valueSchema = isDelete ? null : (value as Struct)?.Schema ?? Schema.String;
         if (!isDelete && value is not (Struct or string))
         {
@@ -49,8 +49,8 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
         }
 
         var plan = GetOrCreatePlan(keySchema, valueSchema);
-        var values = plan.Read.Select(read => ToColumn(read(record, key, value)));
-        return new Row(record, TableOf(record.Topic), plan.Shape, [.. values], isDelete);
+        var values = plan.Read.Select(read => ToColumnValue(read(record, key, value)));
+        return new Row(record, GetTableName(record.Topic), plan.Shape, [.. values], isDelete);
     }
 
     private Plan GetOrCreatePlan(Schema? keySchema, Schema? valueSchema)
@@ -62,14 +62,14 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
                 _plans.Clear();
             }
 
-            plan = Prepare(keySchema, valueSchema);
+            plan = CreatePlan(keySchema, valueSchema);
             _plans[(keySchema, valueSchema)] = plan;
         }
 
         return plan;
     }
 
-    private TableName TableOf(string topic)
+    private TableName GetTableName(string topic)
     {
         if (!_tables.TryGetValue(topic, out var table))
         {
@@ -80,7 +80,7 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
         return table;
     }
 
-    private Plan Prepare(Schema? key, Schema? value)
+    private Plan CreatePlan(Schema? key, Schema? value)
     {
         var keys = new List<SinkColumn>();
         var readers = new List<Reading>();
@@ -116,8 +116,8 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
                 var isIncluded = settings.Fields.Count == 0 || settings.Fields.Contains(field.Name);
                 if (isIncluded && !isKey)
                 {
-                    others.Add(new SinkColumn(field.Name, ColumnSchema(field.Schema)));
-                    readers.Add((_, _, recordValue) => FieldOf((Struct)recordValue!, field.Name, index));
+                    others.Add(new SinkColumn(field.Name, ToColumnSchema(field.Schema)));
+                    readers.Add((_, _, recordValue) => ReadField((Struct)recordValue!, field.Name, index));
                 }
             }
         }
@@ -136,7 +136,7 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
 
         void AddKeyColumn(string name, Schema schema, Reading reading)
         {
-            keys.Add(new SinkColumn(name, ColumnSchema(schema)));
+            keys.Add(new SinkColumn(name, ToColumnSchema(schema)));
             readers.Add(reading);
         }
 
@@ -156,19 +156,19 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
                 AddKeyColumn(
                     name,
                     schema.Fields[index].Schema,
-                    (record, key, value) => FieldOf((Struct)source(record, key, value)!, name, index));
+                    (record, key, value) => ReadField((Struct)source(record, key, value)!, name, index));
             }
         }
     }
 
-    private object? FieldOf(Struct source, string name, int index)
+    private object? ReadField(Struct source, string name, int index)
     {
         var value = settings.UsesDefaults ? source[index] : source.WithoutDefault(name);
-        return ToColumn(value, source.Schema.Fields[index].Schema);
+        return ToColumnValue(value, source.Schema.Fields[index].Schema);
     }
 
     /// <summary>Structs, arrays and maps are written as JSON strings, except for the struct that is a decimal.</summary>
-    private static Schema ColumnSchema(Schema schema)
+    private static Schema ToColumnSchema(Schema schema)
     {
         var isNested = schema.Type is SchemaType.Struct or SchemaType.Array or SchemaType.Map;
         if (isNested && schema.Name != DebeziumTypes.VariableDecimal)
@@ -179,10 +179,10 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
         return schema;
     }
 
-    private static object? ToColumn(object? value, Schema? schema = null) => value switch
+    private static object? ToColumnValue(object? value, Schema? schema = null) => value switch
     {
         Struct { Schema.Name: DebeziumTypes.VariableDecimal } => value,
-        Struct or IReadOnlyDictionary<object, object?> or IReadOnlyList<object?> => JsonText.Of(value, schema),
+        Struct or IReadOnlyDictionary<object, object?> or IReadOnlyList<object?> => JsonText.Serialize(value, schema),
         _ => value,
     };
 

@@ -11,10 +11,10 @@ internal sealed class RowWriter(Dialect dialect, TableManager tables)
     private const int MaxStatements = 500;
 
     /// <summary>The most bytes in a message with several statements.</summary>
-    private const long MaxContent = 2 << 20;
+    private const long MaxBatchBytes = 2 << 20;
 
     /// <summary>The bytes that a row is assumed to need besides its statement and values, such as separators.</summary>
-    private const int Overhead = 1024;
+    private const int RowOverheadBytes = 1024;
 
     /// <summary>
     /// The largest message that the server accepts, in bytes. The server disconnects a client that sends more, which would look like an outage.
@@ -25,7 +25,7 @@ internal sealed class RowWriter(Dialect dialect, TableManager tables)
     {
         if (connection.CanCreateBatch)
         {
-            await SendAsync(connection, transaction, rows, cancellation);
+            await SendInBatchesAsync(connection, transaction, rows, cancellation);
             return;
         }
 
@@ -34,7 +34,7 @@ internal sealed class RowWriter(Dialect dialect, TableManager tables)
         {
             foreach (var row in rows)
             {
-                var (statement, statements) = await StatementOfAsync(connection, row, cancellation);
+                var (statement, statements) = await FindStatementAsync(connection, row, cancellation);
                 if (statement is null)
                 {
                     continue;
@@ -73,39 +73,39 @@ internal sealed class RowWriter(Dialect dialect, TableManager tables)
             return error.Message;
         }
 
-        var (_, statements) = await StatementOfAsync(connection, row, cancellation);
+        var (_, statements) = await FindStatementAsync(connection, row, cancellation);
         foreach (var (column, value) in statements.Columns.Zip(row.Values))
         {
             if (error.Message.Contains($"column '{column.Name}'", StringComparison.Ordinal)
                 || error.Message.Contains($".`{column.Name}` at", StringComparison.Ordinal))
             {
-                return column.Reject(value, $"{error.Message}.").Message;
+                return column.CreateValueError(value, $"{error.Message}.").Message;
             }
         }
 
         return $"{row.Table} refuses a value: {error.Message}. {ColumnWriter.Fix}";
     }
 
-    private async Task SendAsync(DbConnection connection, DbTransaction transaction, IReadOnlyList<Row> rows, CancellationToken cancellation)
+    private async Task SendInBatchesAsync(DbConnection connection, DbTransaction transaction, IReadOnlyList<Row> rows, CancellationToken cancellation)
     {
         await using var batch = connection.CreateBatch();
         batch.Transaction = transaction;
         var batchBytes = 0L;
         foreach (var row in rows)
         {
-            var (statement, statements) = await StatementOfAsync(connection, row, cancellation);
+            var (statement, statements) = await FindStatementAsync(connection, row, cancellation);
             if (statement is null)
             {
                 continue;
             }
 
-            var size = statement.Length + Overhead + row.Values.Sum(SizeOf);
+            var size = statement.Length + RowOverheadBytes + row.Values.Sum(GetEscapedSize);
             if (size > MaxMessageLength)
             {
                 throw new DataException($"The row has {size} bytes, and the server takes {MaxMessageLength} at once.");
             }
 
-            var exceedsSizeLimit = batchBytes > 0 && batchBytes + size > Math.Min(MaxContent, MaxMessageLength);
+            var exceedsSizeLimit = batchBytes > 0 && batchBytes + size > Math.Min(MaxBatchBytes, MaxMessageLength);
             if (batch.BatchCommands.Count == MaxStatements || exceedsSizeLimit)
             {
                 await batch.ExecuteNonQueryAsync(cancellation);
@@ -127,7 +127,7 @@ internal sealed class RowWriter(Dialect dialect, TableManager tables)
     }
 
     /// <summary>The size of a value in bytes, including MySQL's escape characters.</summary>
-    private static long SizeOf(object? value) => value switch
+    private static long GetEscapedSize(object? value) => value switch
     {
         string text => Encoding.UTF8.GetByteCount(text) + text.AsSpan().Count('\'') + text.AsSpan().Count('\\'),
         byte[] bytes => bytes.Length + bytes.AsSpan().Count((byte)'\'') + bytes.AsSpan().Count((byte)'\\'),
@@ -135,7 +135,7 @@ internal sealed class RowWriter(Dialect dialect, TableManager tables)
     };
 
     /// <summary>Finds the statement for a row. Its table was already prepared before the transaction, because DDL would commit it.</summary>
-    private async ValueTask<(string? Sql, TableStatements Statements)> StatementOfAsync(
+    private async ValueTask<(string? Sql, TableStatements Statements)> FindStatementAsync(
         DbConnection connection, Row row, CancellationToken cancellation)
     {
         var statements = await tables.PrepareAsync(connection, row, cancellation);

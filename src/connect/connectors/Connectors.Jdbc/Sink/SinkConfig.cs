@@ -105,5 +105,5 @@ internal sealed record SinkSettings(
         config.GetBoolean(EvolvesKey),
         config.GetBoolean(DefaultsKey),
         config.GetInt(BatchSizeKey),
-        WallClock.Of(config.Find(Database.Zone)));
+        WallClock.FromZoneId(config.Find(Database.Zone)));
 }

@@ -18,7 +18,7 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
 {
     private readonly Dictionary<(TableName Table, RowShape Shape), TableStatements?> _statements = [];
 
-    public void Forget() => _statements.Clear();
+    public void ClearCache() => _statements.Clear();
 
     /// <returns>Null if the row is a delete and its table does not exist.</returns>
     /// <exception cref="DataException">The row has a field for which the table has no column, and can get none.</exception>
@@ -27,7 +27,7 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
     {
         if (!_statements.TryGetValue((row.Table, row.Shape), out var statements))
         {
-            statements = await MakeAsync(connection, row, cancellation);
+            statements = await PrepareTableAsync(connection, row, cancellation);
             if (statements is not null)
             {
                 _statements[(row.Table, row.Shape)] = statements;
@@ -37,7 +37,7 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
         return statements;
     }
 
-    private async Task<TableStatements?> MakeAsync(DbConnection connection, Row row, CancellationToken cancellation)
+    private async Task<TableStatements?> PrepareTableAsync(DbConnection connection, Row row, CancellationToken cancellation)
     {
         var (table, columns) = await FindTableAsync(connection, row.Table, cancellation);
         if (columns.Count == 0)
@@ -51,7 +51,7 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
         }
 
         columns = await AddMissingColumnsAsync(connection, table, row.Shape, columns, cancellation);
-        var statements = Write(table, row.Shape, columns);
+        var statements = BuildStatements(table, row.Shape, columns);
         return statements with { HasTransactions = await dialect.HasTransactionsAsync(connection, table, cancellation) };
     }
 
@@ -86,8 +86,8 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
 
         List<string> definitions =
         [
-            .. shape.Keys.Select(column => Define(column, isKey: true)),
-            .. shape.Others.Select(column => Define(column, isKey: false)),
+            .. shape.Keys.Select(column => BuildColumnDefinition(column, isKey: true)),
+            .. shape.Others.Select(column => BuildColumnDefinition(column, isKey: false)),
         ];
         if (shape.Keys.Count > 0)
         {
@@ -96,13 +96,13 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
         }
 
         var statement = $"CREATE TABLE {dialect.Quote(table)} ({string.Join(", ", definitions)})";
-        return await ChangeAsync(connection, table, statement, shape, cancellation);
+        return await ExecuteDdlAsync(connection, table, statement, shape, cancellation);
     }
 
     private async Task<IReadOnlyList<Column>> AddMissingColumnsAsync(
         DbConnection connection, TableName table, RowShape shape, IReadOnlyList<Column> columns, CancellationToken cancellation)
     {
-        var missing = Missing(columns, shape);
+        var missing = FindMissingColumns(columns, shape);
         if (missing.Count > 0 && !settings.Evolves)
         {
             throw new DataException(
@@ -118,18 +118,18 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
         // Every new column is nullable, because existing rows have no value for it.
         foreach (var column in missing)
         {
-            var definition = Define(column with { Schema = column.Schema.Optional() }, isKey: false);
+            var definition = BuildColumnDefinition(column with { Schema = column.Schema.Optional() }, isKey: false);
             var statement = $"ALTER TABLE {dialect.Quote(table)} ADD {definition}";
-            columns = await ChangeAsync(connection, table, statement, new RowShape([], [column]), cancellation);
+            columns = await ExecuteDdlAsync(connection, table, statement, new RowShape([], [column]), cancellation);
         }
 
         return columns;
     }
 
-    private TableStatements Write(TableName table, RowShape shape, IReadOnlyList<Column> columns)
+    private TableStatements BuildStatements(TableName table, RowShape shape, IReadOnlyList<Column> columns)
     {
-        var keys = shape.Keys.Select(column => dialect.Quote(Find(columns, column.Name)!.Name)).ToList();
-        var others = shape.Others.Select(column => dialect.Quote(Find(columns, column.Name)!.Name)).ToList();
+        var keys = shape.Keys.Select(column => dialect.Quote(FindColumn(columns, column.Name)!.Name)).ToList();
+        var others = shape.Others.Select(column => dialect.Quote(FindColumn(columns, column.Name)!.Name)).ToList();
         var values = Enumerable.Range(0, keys.Count + others.Count).Select(dialect.Marker).ToList();
         var name = dialect.Quote(table);
         var where = string.Join(" AND ", keys.Select((column, index) => $"{column} = {values[index]}"));
@@ -141,13 +141,13 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
             _ when others.Count == 0 => null,
             _ => $"UPDATE {name} SET {string.Join(", ", assignments)} WHERE {where}",
         };
-        var writers = shape.All.Select(field => new ColumnWriter(dialect, table, Find(columns, field.Name)!, field.Schema, settings.Clock, context));
+        var writers = shape.All.Select(field => new ColumnWriter(dialect, table, FindColumn(columns, field.Name)!, field.Schema, settings.Clock, context));
         var delete = keys.Count == 0 ? null : $"DELETE FROM {name} WHERE {where}";
         var firstWritten = settings.Insert == InsertMode.Update ? keys.Count : 0;
         return new TableStatements(write, delete, [.. writers], firstWritten);
     }
 
-    private async Task<IReadOnlyList<Column>> ChangeAsync(
+    private async Task<IReadOnlyList<Column>> ExecuteDdlAsync(
         DbConnection connection, TableName table, string statement, RowShape shape, CancellationToken cancellation)
     {
         try
@@ -160,12 +160,12 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
         {
             // Another task may have made the same change at the same time.
             var existing = await dialect.ListColumnsAsync(connection, table, cancellation);
-            if (existing.Count > 0 && Missing(existing, shape).Count == 0)
+            if (existing.Count > 0 && FindMissingColumns(existing, shape).Count == 0)
             {
                 return existing;
             }
 
-            var message = $"The table {table} cannot be changed: {Reasons.Of(e)} ({statement})";
+            var message = $"The table {table} cannot be changed: {Reasons.Describe(e)} ({statement})";
             if (dialect.IsDataError(e))
             {
                 throw new DataException(message, e);
@@ -177,7 +177,7 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
         return await dialect.ListColumnsAsync(connection, table, cancellation);
     }
 
-    private string Define(SinkColumn column, bool isKey)
+    private string BuildColumnDefinition(SinkColumn column, bool isKey)
     {
         var schema = column.Schema;
         var type = schema.Name == DebeziumTypes.VariableDecimal ? dialect.VariableDecimalColumn : null;
@@ -191,10 +191,10 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
         return $"{dialect.Quote(column.Name)} {type}{nullability}";
     }
 
-    private static IReadOnlyList<SinkColumn> Missing(IReadOnlyList<Column> columns, RowShape shape) =>
-        [.. shape.All.Where(column => Find(columns, column.Name) is null)];
+    private static IReadOnlyList<SinkColumn> FindMissingColumns(IReadOnlyList<Column> columns, RowShape shape) =>
+        [.. shape.All.Where(column => FindColumn(columns, column.Name) is null)];
 
-    private static Column? Find(IReadOnlyList<Column> columns, string name) =>
+    private static Column? FindColumn(IReadOnlyList<Column> columns, string name) =>
         columns.FirstOrDefault(column => column.Name == name)
         ?? columns.FirstOrDefault(column => column.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
 }

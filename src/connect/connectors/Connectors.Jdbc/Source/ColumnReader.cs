@@ -35,7 +35,7 @@ internal sealed class ColumnReader
         var readsAsDecimal = name is { Word: "bigint", IsUnsigned: true }
             && settings.Config.GetString(SourceConfig.UnsignedLongs).Equals("decimal", StringComparison.OrdinalIgnoreCase);
         var type = readsAsDecimal ? new ColumnType(ColumnKind.Decimal, UnsignedLongDigits) : dialect.Classify(name);
-        var (schema, read) = Map(type);
+        var (schema, read) = MapType(type);
         _read = read;
         Field = new Field(column.Name, column.IsNullable ? schema.Optional() : schema);
     }
@@ -43,7 +43,7 @@ internal sealed class ColumnReader
     public Field Field { get; }
 
     /// <summary>What the field gets in place of a date that does not exist.</summary>
-    private WideTime? InvalidDateSubstitute => _column.IsNullable ? default(WideTime?) : WithoutDate;
+    private WideTime? InvalidDateSubstitute => _column.IsNullable ? default(WideTime?) : Epoch;
 
     /// <exception cref="DataException">The value does not fit the field's schema.</exception>
     public object? Read(DbDataReader row)
@@ -69,26 +69,26 @@ internal sealed class ColumnReader
         }
     }
 
-    private (Schema Schema, Func<DbDataReader, object?> Read) Map(ColumnType type) => type.Kind switch
+    private (Schema Schema, Func<DbDataReader, object?> Read) MapType(ColumnType type) => type.Kind switch
     {
-        ColumnKind.Boolean => (Schema.Boolean, row => Convert.ToBoolean(Value(row), CultureInfo.InvariantCulture)),
-        ColumnKind.Int8 => (Schema.Int8, ReadWhole<sbyte>),
-        ColumnKind.Int16 => (Schema.Int16, ReadWhole<short>),
-        ColumnKind.Int32 => (Schema.Int32, ReadWhole<int>),
-        ColumnKind.Int64 => (Schema.Int64, ReadWhole<long>),
-        ColumnKind.Float32 => (Schema.Float32, row => Convert.ToSingle(Value(row), CultureInfo.InvariantCulture)),
-        ColumnKind.Float64 => (Schema.Float64, row => Convert.ToDouble(Value(row), CultureInfo.InvariantCulture)),
+        ColumnKind.Boolean => (Schema.Boolean, row => Convert.ToBoolean(ReadValue(row), CultureInfo.InvariantCulture)),
+        ColumnKind.Int8 => (Schema.Int8, ReadCheckedInteger<sbyte>),
+        ColumnKind.Int16 => (Schema.Int16, ReadCheckedInteger<short>),
+        ColumnKind.Int32 => (Schema.Int32, ReadCheckedInteger<int>),
+        ColumnKind.Int64 => (Schema.Int64, ReadCheckedInteger<long>),
+        ColumnKind.Float32 => (Schema.Float32, row => Convert.ToSingle(ReadValue(row), CultureInfo.InvariantCulture)),
+        ColumnKind.Float64 => (Schema.Float64, row => Convert.ToDouble(ReadValue(row), CultureInfo.InvariantCulture)),
         ColumnKind.Decimal => MapNumber(type),
         ColumnKind.Bytes => (Schema.Bytes, ReadBytes),
-        ColumnKind.Date when SourceSettings.IsPlain(_settings.Config) => (Schema.String, row => FindTime(row)?.ToString("")),
-        ColumnKind.Date => (LogicalTypes.DateSchema, row => FindTime(row) is { } day ? Finite(day).ToDate() : null),
-        ColumnKind.Time when SourceSettings.IsPlain(_settings.Config) => (Schema.String, row => TextOf(_dialect.ReadTimeOfDay(row, _ordinal))),
+        ColumnKind.Date when SourceSettings.IsPlain(_settings.Config) => (Schema.String, row => ReadTimeOrSubstitute(row)?.ToString("")),
+        ColumnKind.Date => (LogicalTypes.DateSchema, row => ReadTimeOrSubstitute(row) is { } day ? ClampInfinity(day).ToDate() : null),
+        ColumnKind.Time when SourceSettings.IsPlain(_settings.Config) => (Schema.String, row => FormatDuration(_dialect.ReadTimeOfDay(row, _ordinal))),
         ColumnKind.Time => (LogicalTypes.TimeSchema, ReadTimeOfDay),
         ColumnKind.Timestamp or ColumnKind.Moment => MapTime(isMoment: type.Kind == ColumnKind.Moment),
         _ => (Schema.String, ReadText),
     };
 
-    private object Value(DbDataReader row) => _dialect.ReadValue(row, _ordinal);
+    private object ReadValue(DbDataReader row) => _dialect.ReadValue(row, _ordinal);
 
     private (Schema Schema, Func<DbDataReader, object?> Read) MapNumber(ColumnType type)
     {
@@ -158,19 +158,19 @@ internal sealed class ColumnReader
             "nanos_string" => (Schema.String, row => (ReadInstant(row).Ticks * TimeSpan.NanosecondsPerTick).ToString(CultureInfo.InvariantCulture)),
             "micros_iso_datetime_string" => (Schema.String, row => _settings.Clock.FromUtc(ReadInstant(row)).ToString("'T'HH:mm:ss.ffffff")),
             "nanos_iso_datetime_string" => (Schema.String, row => _settings.Clock.FromUtc(ReadInstant(row)).ToString("'T'HH:mm:ss.fffffff'00'")),
-            SourceSettings.Plain => (Schema.String, row => FindTime(row)?.ToString(plainFormat)),
+            SourceSettings.Plain => (Schema.String, row => ReadTimeOrSubstitute(row)?.ToString(plainFormat)),
             _ => (LogicalTypes.TimestampSchema, row => (FindInstant(row) ?? InvalidDateSubstitute)?.ToTimestamp()),
         };
 
         WideTime? FindInstant(DbDataReader row) => ReadTime(row) switch
         {
             null => default(WideTime?),
-            { } time when isMoment => Finite(time),
-            { IsInfinite: true } time => (WideTime)_settings.Clock.ToUtc(Finite(time)).Clamped,
+            { } time when isMoment => ClampInfinity(time),
+            { IsInfinite: true } time => (WideTime)_settings.Clock.ToUtc(ClampInfinity(time)).Clamped,
             { } time => _settings.Clock.ToUtc(time),
         };
 
-        WideTime ReadInstant(DbDataReader row) => FindInstant(row) ?? WithoutDate;
+        WideTime ReadInstant(DbDataReader row) => FindInstant(row) ?? Epoch;
 
         static long ToInt64(Int128 count)
         {
@@ -184,23 +184,23 @@ internal sealed class ColumnReader
     }
 
     /// <summary>1970-01-01, which replaces MySQL's 0000-00-00 in a field that cannot be null.</summary>
-    private static WideTime WithoutDate => default;
+    private static WideTime Epoch => default;
 
     /// <summary>Clamps PostgreSQL's infinite times to the years 1 and 9999, which nearly every sink can store.</summary>
-    private static WideTime Finite(WideTime time) => time.IsInfinite ? time.Clamped : time;
+    private static WideTime ClampInfinity(WideTime time) => time.IsInfinite ? time.Clamped : time;
 
-    private static string TextOf(TimeSpan time)
+    private static string FormatDuration(TimeSpan time)
     {
         if (time < TimeSpan.Zero)
         {
-            return $"-{TextOf(-time)}";
+            return $"-{FormatDuration(-time)}";
         }
 
         var withinHour = new TimeOnly(time.Ticks % TimeSpan.TicksPerHour);
         return string.Create(CultureInfo.InvariantCulture, $"{(long)time.TotalHours:00}:{withinHour:mm:ss.FFFFFFF}");
     }
 
-    private WideTime? FindTime(DbDataReader row) => ReadTime(row) ?? InvalidDateSubstitute;
+    private WideTime? ReadTimeOrSubstitute(DbDataReader row) => ReadTime(row) ?? InvalidDateSubstitute;
 
     private WideTime? ReadTime(DbDataReader row)
     {
@@ -217,14 +217,14 @@ internal sealed class ColumnReader
     {
         { Ticks: TimeSpan.TicksPerDay } => LogicalTypes.EndOfDay,
         { Ticks: >= 0 and < TimeSpan.TicksPerDay } time => TimeOnly.FromTimeSpan(time),
-        var time => throw new DataException($"{TextOf(time)} is a duration and no time of day."),
+        var time => throw new DataException($"{FormatDuration(time)} is a duration and no time of day."),
     };
 
     /// <remarks>The value is checked, because SQLite can store fractions and strings in integer columns.</remarks>
-    private object ReadWhole<T>(DbDataReader row)
+    private object ReadCheckedInteger<T>(DbDataReader row)
         where T : IBinaryInteger<T>
     {
-        var value = Value(row);
+        var value = ReadValue(row);
         if (value is T)
         {
             return value;
@@ -238,20 +238,20 @@ internal sealed class ColumnReader
         var text = Convert.ToString(value, CultureInfo.InvariantCulture);
         if (!T.TryParse(text, CultureInfo.InvariantCulture, out var number))
         {
-            throw new DataException($"{Reasons.Show(value)} is no whole number in its range.");
+            throw new DataException($"{Reasons.FormatValue(value)} is no whole number in its range.");
         }
 
         return number;
     }
 
-    private object? ReadText(DbDataReader row) => Value(row) switch
+    private object? ReadText(DbDataReader row) => ReadValue(row) switch
     {
         byte[] bytes when Utf8.IsValid(bytes) => Encoding.UTF8.GetString(bytes),
-        byte[] bytes => throw new DataException($"The bytes {Reasons.Show(bytes)} are no text."),
+        byte[] bytes => throw new DataException($"The bytes {Reasons.FormatValue(bytes)} are no text."),
         var value => Convert.ToString(value, CultureInfo.InvariantCulture),
     };
 
-    private object ReadBytes(DbDataReader row) => Value(row) switch
+    private object ReadBytes(DbDataReader row) => ReadValue(row) switch
     {
         byte[] bytes => bytes,
         string text => Encoding.UTF8.GetBytes(text),

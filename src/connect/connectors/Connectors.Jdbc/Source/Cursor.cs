@@ -10,7 +10,7 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
 {
     private static readonly Cursor Bulk = new(ReadMode.Bulk, null, []);
 
-    private static readonly HashSet<string> NamesOfChange =
+    private static readonly HashSet<string> UpdateTimeNames =
     [
         "updated", "updatedat", "updatedon", "updatetime", "updatets", "lastupdate", "lastupdated", "lastupdatedat", "updatedate", "dateupdated",
         "modified", "modifiedat", "modifiedon", "modifytime", "lastmodified", "lastmodifiedat", "modifieddate", "datemodified",
@@ -81,12 +81,12 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
         if (needsCatchUp && mode == ReadMode.Timestamp)
         {
             cursor = cursor with { CatchUp = Bulk };
-            choice += $" Rows without a value in {Names(times)} are all read {settings.BulkIntervalText}.";
+            choice += $" Rows without a value in {JoinNames(times)} are all read {settings.BulkIntervalText}.";
         }
         else if (needsCatchUp && mode == ReadMode.TimestampIncrementing)
         {
             cursor = cursor with { CatchUp = new Cursor(ReadMode.Incrementing, cursor.Counter, []) };
-            choice += $" Rows without a value in {Names(times)} are read once, when they are new.";
+            choice += $" Rows without a value in {JoinNames(times)} are read once, when they are new.";
         }
 
         if (cursor.FindNullProblem(table) is { } problem)
@@ -104,7 +104,7 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
         Column GetColumn(string name) =>
             columns.FirstOrDefault(column => column.Name == name)
             ?? columns.FirstOrDefault(column => column.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
-            ?? throw new ConfigException($"{table} has no column '{name}'. It has {Names(columns)}.");
+            ?? throw new ConfigException($"{table} has no column '{name}'. It has {JoinNames(columns)}.");
     }
 
     private static ReadMode ChooseMode(bool hasCounter, bool hasTimes)
@@ -120,13 +120,13 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
     private static string DescribeMode(
         SourceSettings settings, string table, ReadMode mode, Column? counter, IReadOnlyList<Column> times)
     {
-        var limits = $"Deleted rows are not found, nor are changes that leave {Names(times)} as it is or give it an old time.";
+        var limits = $"Deleted rows are not found, nor are changes that leave {JoinNames(times)} as it is or give it an old time.";
         return mode switch
         {
             ReadMode.TimestampIncrementing =>
-                $"New and changed rows of {table} are found by {Names(times)} and {counter!.Name} (mode=timestamp+incrementing). {limits}",
+                $"New and changed rows of {table} are found by {JoinNames(times)} and {counter!.Name} (mode=timestamp+incrementing). {limits}",
             ReadMode.Incrementing => $"New rows of {table} are found by {counter!.Name} (mode=incrementing); changed and deleted rows are not.",
-            ReadMode.Timestamp => $"New and changed rows of {table} are found by {Names(times)} (mode=timestamp). {limits}",
+            ReadMode.Timestamp => $"New and changed rows of {table} are found by {JoinNames(times)} (mode=timestamp). {limits}",
             _ => $"{table} has no column that tells new rows, so it is read whole {settings.BulkIntervalText} (mode=bulk). "
                 + "Deleted rows are not found.",
         };
@@ -165,7 +165,7 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
         }
 
         var columns = usesCounter ? Times.Append(Counter!) : Times;
-        return $"Rows of {table} without a value in {Names(columns)} are never read.";
+        return $"Rows of {table} without a value in {JoinNames(columns)} are never read.";
     }
 
     /// <returns>The primary key if it is a single integer column; otherwise null.</returns>
@@ -184,7 +184,7 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
     {
         var candidates = columns.Where(column => GetKind(dialect, column) is ColumnKind.Timestamp or ColumnKind.Moment).ToList();
         var updateTime = candidates.Find(column => column.IsTouched)
-            ?? candidates.Find(column => NamesOfChange.Contains(Plain(column.Name)));
+            ?? candidates.Find(column => UpdateTimeNames.Contains(NormalizeName(column.Name)));
         if (updateTime is null)
         {
             return [];
@@ -196,15 +196,15 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
         }
 
         // Some applications leave this column null until the first update. Fall back on the creation time for such rows.
-        var creationTime = candidates.Find(column => !column.IsNullable && CreationTimeNames.Contains(Plain(column.Name)));
+        var creationTime = candidates.Find(column => !column.IsNullable && CreationTimeNames.Contains(NormalizeName(column.Name)));
         return creationTime is null ? [updateTime] : [updateTime, creationTime];
     }
 
     private static ColumnKind GetKind(Dialect dialect, Column column) => dialect.Classify(TypeName.Parse(column.Type)).Kind;
 
-    private static string Plain(string name) => name.Replace("_", "").ToLowerInvariant();
+    private static string NormalizeName(string name) => name.Replace("_", "").ToLowerInvariant();
 
-    private static string Names(IEnumerable<Column> columns) => string.Join(", ", columns.Select(column => column.Name));
+    private static string JoinNames(IEnumerable<Column> columns) => string.Join(", ", columns.Select(column => column.Name));
 
     private static string? NullIfEmpty(string? text) => string.IsNullOrWhiteSpace(text) ? null : text;
 }

@@ -11,7 +11,7 @@ public sealed class JdbcSourceConnector : SourceConnector
         [SourceConfig.Include, SourceConfig.Exclude, SourceConfig.IncludePatterns, SourceConfig.ExcludePatterns];
 
     private ConfigValues _config = null!;
-    private TableMonitor? _watch;
+    private TableMonitor? _tableMonitor;
 
     public override ConfigDefinition Config { get; } = SourceConfig.Definition();
 
@@ -20,7 +20,7 @@ public sealed class JdbcSourceConnector : SourceConnector
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation)
     {
         var problems = ConfigChecks.ProblemsOf(Database.Url, () => Database.From(config, Databases));
-        if (SourceSettings.QueryOf(config) is not null && TableListKeys.FirstOrDefault(HasEntries) is { } list)
+        if (SourceSettings.FindQuery(config) is not null && TableListKeys.FirstOrDefault(HasEntries) is { } list)
         {
             problems.Add(new ConfigProblem(list, $"A connector reads a query or tables: {SourceConfig.Query} and {list} exclude each other."));
         }
@@ -40,9 +40,9 @@ public sealed class JdbcSourceConnector : SourceConnector
         _config = config;
         var database = Database.From(config, Databases);
         database.ReportIgnored(context);
-        if (SourceSettings.QueryOf(config) is null)
+        if (SourceSettings.FindQuery(config) is null)
         {
-            _watch = new TableMonitor(database, new TableFilter(config, database.Dialect), context, config.GetMs(SourceConfig.TablePollIntervalMs));
+            _tableMonitor = new TableMonitor(database, new TableFilter(config, database.Dialect), context, config.GetMs(SourceConfig.TablePollIntervalMs));
         }
 
         return Task.CompletedTask;
@@ -50,14 +50,14 @@ public sealed class JdbcSourceConnector : SourceConnector
 
     public override async ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation)
     {
-        if (_watch is null)
+        if (_tableMonitor is null)
         {
             return [_config.Settings];
         }
 
-        var tables = await _watch.CheckAsync(cancellation);
+        var tables = await _tableMonitor.CheckAsync(cancellation);
         var count = Math.Min(max, tables.Count);
-        return [.. Enumerable.Range(0, count).Select(task => SettingsOf(AssignTables(task)))];
+        return [.. Enumerable.Range(0, count).Select(task => CreateTaskSettings(AssignTables(task)))];
 
         List<TableTopic> AssignTables(int task) => [.. tables.Where((_, index) => index % count == task)];
     }
@@ -83,14 +83,14 @@ public sealed class JdbcSourceConnector : SourceConnector
 
     public override async ValueTask DisposeAsync()
     {
-        if (_watch is not null)
+        if (_tableMonitor is not null)
         {
-            await _watch.DisposeAsync();
+            await _tableMonitor.DisposeAsync();
         }
 
         await base.DisposeAsync();
     }
 
-    private Dictionary<string, string?> SettingsOf(IReadOnlyList<TableTopic> tables) =>
+    private Dictionary<string, string?> CreateTaskSettings(IReadOnlyList<TableTopic> tables) =>
         new(_config.Settings) { [SourceConfig.Tables] = JsonSerializer.Serialize(tables) };
 }

@@ -17,8 +17,8 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
     private ISourceTaskContext _context = null!;
     private Database _database = null!;
     private DbConnection? _connection;
-    private string? _session;
-    private int? _attempts;
+    private string? _isolationStatement;
+    private int? _maxAttempts;
     private TimeSpan _maxBackoff;
     private int _failures;
 
@@ -27,10 +27,10 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
         var settings = SourceSettings.From(config);
         _database = Database.From(config, installed);
         _context = context;
-        _attempts = config.Find(SourceConfig.Attempts) is null ? null : config.GetInt(SourceConfig.Attempts);
+        _maxAttempts = config.Find(SourceConfig.Attempts) is null ? null : config.GetInt(SourceConfig.Attempts);
         _maxBackoff = config.GetMs(SourceConfig.Backoff);
         var isolation = config.GetString(SourceConfig.Isolation).ToUpperInvariant();
-        _session = isolation switch
+        _isolationStatement = isolation switch
         {
             "DEFAULT" => null,
             "SQL_SERVER_SNAPSHOT" => _database.Dialect.SetIsolation("SNAPSHOT"),
@@ -41,7 +41,7 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
             var partition = new Dictionary<string, object?> { [TablePosition.QueryKey] = "query" };
             var position = TablePosition.From(await context.FindOffsetAsync(partition, cancellation));
             var prefix = config.Find(SourceConfig.Prefix);
-            var topic = TableFilter.Legal(string.IsNullOrEmpty(prefix) ? context.ConnectorName : prefix);
+            var topic = TableFilter.SanitizeTopicName(string.IsNullOrEmpty(prefix) ? context.ConnectorName : prefix);
             _tables.Add(new TableReader(_database, settings, null, topic, partition, position, context));
             return;
         }
@@ -51,7 +51,7 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
         var database = connectionSettings.TryGetValue("Database", out var name) ? name as string : null;
         foreach (var (table, topic) in tables)
         {
-            var partitions = TablePosition.PartitionsOf(table, database).ToList();
+            var partitions = TablePosition.GetSourcePartitions(table, database).ToList();
             var partition = partitions[0];
             var position = TablePosition.Start;
             foreach (var candidate in partitions)
@@ -91,7 +91,7 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
         try
         {
             _connection ??= await ConnectAsync(cancellation);
-            var records = await WatchAsync(next!, next!.ReadAsync(_connection, cancellation));
+            var records = await ReportIfHangingAsync(next!, next!.ReadAsync(_connection, cancellation));
             if (_failures > 0)
             {
                 _failures = 0;
@@ -108,7 +108,7 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
         }
         catch (DbException e)
         {
-            throw new ConnectException($"{next!.Name} cannot be read from {_database.Where}: {Reasons.Of(e)}", e);
+            throw new ConnectException($"{next!.Name} cannot be read from {_database.Where}: {Reasons.Describe(e)}", e);
         }
     }
 
@@ -119,7 +119,7 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
     }
 
     /// <summary>Reports a statement that hangs, for example on a lock. Statements have no timeout, because a large table may take long.</summary>
-    private async Task<T> WatchAsync<T>(TableReader table, Task<T> reading)
+    private async Task<T> ReportIfHangingAsync<T>(TableReader table, Task<T> reading)
     {
         await ((Task)reading).WaitAsync(LongStatement).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!reading.IsCompleted)
@@ -137,7 +137,7 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
         var connection = await _database.OpenAsync(cancellation);
         try
         {
-            foreach (var statement in new[] { _session, _database.Dialect.BeforeReading }.OfType<string>())
+            foreach (var statement in new[] { _isolationStatement, _database.Dialect.BeforeReading }.OfType<string>())
             {
                 await using var command = connection.CreateCommand();
                 command.CommandText = statement;
@@ -157,15 +157,15 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
     {
         await DisconnectAsync();
         _failures++;
-        if (_failures >= _attempts)
+        if (_failures >= _maxAttempts)
         {
-            throw new ConnectException($"{_database.Where} was away {_failures} times ({SourceConfig.Attempts}): {Reasons.Of(cause)}", cause);
+            throw new ConnectException($"{_database.Where} was away {_failures} times ({SourceConfig.Attempts}): {Reasons.Describe(cause)}", cause);
         }
 
         var doublings = Math.Min(_failures - 1, 20);
         var backoffMs = FirstPauseMs * Math.Pow(2, doublings);
         var pause = TimeSpan.FromMilliseconds(Math.Min(_maxBackoff.TotalMilliseconds, backoffMs));
-        _context.ReportFailure("database", $"Waits for {_database.Where}: {Reasons.Of(cause)}");
+        _context.ReportFailure("database", $"Waits for {_database.Where}: {Reasons.Describe(cause)}");
         await Task.Delay(pause, cancellation);
     }
 

@@ -8,20 +8,20 @@ namespace Milena.Connectors.Jdbc;
 internal struct RowFingerprint
 {
     private const int Bits = 24;
-    private const ulong Odd = 0x9E3779B97F4A7C15;
+    private const ulong Multiplier = 0x9E3779B97F4A7C15;
 
-    private readonly long _columns;
+    private readonly long _columnsHash;
     private ulong _hash;
 
     /// <summary>Starts a fingerprint without values. Copy it for each row.</summary>
     public RowFingerprint(IEnumerable<Column> columns)
     {
         Add(string.Join(',', columns.Select(column => column.Name)));
-        _columns = Value;
+        _columnsHash = Value;
         _hash = 0;
     }
 
-    public readonly long Value => (_columns << Bits) | (long)(_hash >> (64 - Bits));
+    public readonly long Value => (_columnsHash << Bits) | (long)(_hash >> (64 - Bits));
 
     public static bool HaveSameColumns(long left, long right) => left >> Bits == right >> Bits;
 
@@ -67,5 +67,5 @@ internal struct RowFingerprint
         }
     }
 
-    private void Mix(long word) => _hash = ((ulong.RotateLeft(_hash, Bits) ^ (ulong)word) + 1) * Odd;
+    private void Mix(long word) => _hash = ((ulong.RotateLeft(_hash, Bits) ^ (ulong)word) + 1) * Multiplier;
 }

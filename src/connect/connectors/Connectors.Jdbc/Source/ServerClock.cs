@@ -16,7 +16,7 @@ internal static class ServerClock
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
 
     /// <summary>Resolves an ambiguous position, and sets its shift so that a worker of an earlier version would not skip rows either.</summary>
-    public static async Task<TablePosition> SettleAsync(
+    public static async Task<TablePosition> ResolvePositionAsync(
         DbConnection connection, TablePosition position, WallClock clock, CancellationToken cancellation)
     {
         if (position is { Shift: null, Time: { FitsDateTime: true } stored })
@@ -48,7 +48,7 @@ internal static class ServerClock
         {
             await using var command = connection.CreateCommand();
             var time = $"'{((WideTime)moment.Clamped).ToString(" HH:mm:ss")}'";
-            command.CommandText = $"SELECT TIMESTAMPDIFF(SECOND, {time}, {MySqlDialect.ByServerClock(time)})";
+            command.CommandText = $"SELECT TIMESTAMPDIFF(SECOND, {time}, {MySqlDialect.ToServerLocalTime(time)})";
             return TimeSpan.FromSeconds(Convert.ToInt64(await command.ExecuteScalarAsync(cancellation), CultureInfo.InvariantCulture));
         }
     }

@@ -48,16 +48,16 @@ internal sealed record SourceSettings(
         config,
         ReadModeSetting(config),
         FindPollInterval(config),
-        QueryOf(config),
+        FindQuery(config),
         config.Find(SourceConfig.Suffix) ?? "",
         config.GetInt(SourceConfig.BatchRows),
         config.GetMs(SourceConfig.Delay),
         ReadNumberMapping(config),
         ReadGranularity(config),
-        WallClock.Of(config.Find(Database.Zone)));
+        WallClock.FromZoneId(config.Find(Database.Zone)));
 
     /// <returns>Null if the connector reads tables instead of a query.</returns>
-    public static string? QueryOf(ConfigValues config)
+    public static string? FindQuery(ConfigValues config)
     {
         string?[] candidates = [config.Find(SourceConfig.Query), config.Find(SourceConfig.MaskedQuery)];
         var query = candidates.FirstOrDefault(candidate => !string.IsNullOrWhiteSpace(candidate));

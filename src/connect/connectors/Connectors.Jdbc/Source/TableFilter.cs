@@ -12,10 +12,10 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
-    private readonly IReadOnlyList<string> _include = Names(config, SourceConfig.Include);
-    private readonly IReadOnlyList<string> _exclude = Names(config, SourceConfig.Exclude);
-    private readonly List<Regex> _includePatterns = [.. Names(config, SourceConfig.IncludePatterns).Select(Compile)];
-    private readonly List<Regex> _excludePatterns = [.. Names(config, SourceConfig.ExcludePatterns).Select(Compile)];
+    private readonly IReadOnlyList<string> _include = ReadNames(config, SourceConfig.Include);
+    private readonly IReadOnlyList<string> _exclude = ReadNames(config, SourceConfig.Exclude);
+    private readonly List<Regex> _includePatterns = [.. ReadNames(config, SourceConfig.IncludePatterns).Select(Compile)];
+    private readonly List<Regex> _excludePatterns = [.. ReadNames(config, SourceConfig.ExcludePatterns).Select(Compile)];
     private readonly HashSet<string> _types = new(config.GetList(SourceConfig.TableTypes), StringComparer.OrdinalIgnoreCase);
     private readonly string? _catalog = config.Find(SourceConfig.Catalog);
     private readonly string? _schema = config.Find(SourceConfig.SchemaPattern);
@@ -26,12 +26,12 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
     /// <param name="missing">The names in <c>table.whitelist</c> that match no table.</param>
     public IReadOnlyList<TableTopic> Choose(IReadOnlyList<TableEntry> tables, out IReadOnlyList<string> missing)
     {
-        var candidates = tables.Where(table => IsWithin(_catalog, table.Name.Catalog) && IsWithin(_schema, table.Name.Schema)).ToList();
+        var candidates = tables.Where(table => MatchesLikePattern(_catalog, table.Name.Catalog) && MatchesLikePattern(_schema, table.Name.Schema)).ToList();
         missing = [];
         IEnumerable<TableEntry> chosen;
         if (_include.Count > 0)
         {
-            var found = _include.Select(name => (Name: name, Tables: Find(candidates, name))).ToList();
+            var found = _include.Select(name => (Name: name, Tables: FindTablesByName(candidates, name))).ToList();
             missing = [.. found.Where(entry => entry.Tables.Count == 0).Select(entry => entry.Name)];
             chosen = found.SelectMany(entry => entry.Tables).Distinct();
         }
@@ -42,37 +42,37 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
         }
 
         var wanted = chosen
-            .Where(table => _includePatterns.Count == 0 || IsLike(_includePatterns, table.Name))
-            .Where(table => !IsLike(_excludePatterns, table.Name) && !_exclude.Any(name => IsNamed(table.Name, name, StringComparison.Ordinal)))
+            .Where(table => _includePatterns.Count == 0 || MatchesAny(_includePatterns, table.Name))
+            .Where(table => !MatchesAny(_excludePatterns, table.Name) && !_exclude.Any(name => IsNamed(table.Name, name, StringComparison.Ordinal)))
             .ToList();
-        return [.. wanted.Select(table => new TableTopic(table.Name, TopicOf(table, wanted)))];
+        return [.. wanted.Select(table => new TableTopic(table.Name, GetTopicName(table, wanted)))];
     }
 
     /// <summary>Makes a valid topic name: replaces illegal characters with underscores, and truncates a long name.</summary>
-    public static string Legal(string topic)
+    public static string SanitizeTopicName(string topic)
     {
         var legal = string.Concat(topic.Select(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-' ? c : '_'));
         return legal.Length > MaxTopicLength ? legal[..MaxTopicLength] : legal;
     }
 
-    private static bool IsLike(IEnumerable<Regex> patterns, TableName table) =>
+    private static bool MatchesAny(IEnumerable<Regex> patterns, TableName table) =>
         patterns.Any(pattern => pattern.IsMatch(table.ToString()) || pattern.IsMatch(table.Name));
 
     /// <summary>
     /// The topic for a table. Tables with the same name get their schema as a prefix, except in the default schema, so that their rows do not mix.
     /// </summary>
-    private string TopicOf(TableEntry table, IReadOnlyList<TableEntry> all)
+    private string GetTopicName(TableEntry table, IReadOnlyList<TableEntry> all)
     {
         var isAlone = table.Reach == Reach.Default || !all.Any(other => other != table && other.Name.Name == table.Name.Name);
         if (isAlone)
         {
-            return Legal(_prefix + table.Name.Name);
+            return SanitizeTopicName(_prefix + table.Name.Name);
         }
 
-        return Legal(_prefix + $"{table.Name.Schema ?? table.Name.Catalog}.{table.Name.Name}");
+        return SanitizeTopicName(_prefix + $"{table.Name.Schema ?? table.Name.Catalog}.{table.Name.Name}");
     }
 
-    private List<TableEntry> Find(IReadOnlyList<TableEntry> tables, string name)
+    private List<TableEntry> FindTablesByName(IReadOnlyList<TableEntry> tables, string name)
     {
         foreach (var comparison in new[] { StringComparison.Ordinal, StringComparison.OrdinalIgnoreCase })
         {
@@ -104,7 +104,7 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
         || name.Equals(dialect.Quote(table.Name), comparison)
         || (table.Catalog is not null && table.Schema is not null && name.Equals($"{table.Schema}.{table.Name}", comparison));
 
-    private static bool IsWithin(string? pattern, string? name)
+    private static bool MatchesLikePattern(string? pattern, string? name)
     {
         if (string.IsNullOrEmpty(pattern))
         {
@@ -115,5 +115,5 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
         return Regex.IsMatch(name ?? "", $"^{regex}$", RegexOptions.CultureInvariant, Timeout);
     }
 
-    private static IReadOnlyList<string> Names(ConfigValues config, string setting) => [.. config.GetList(setting).Where(name => name.Length > 0)];
+    private static IReadOnlyList<string> ReadNames(ConfigValues config, string setting) => [.. config.GetList(setting).Where(name => name.Length > 0)];
 }

@@ -7,10 +7,10 @@ namespace Milena.Connectors.Jdbc;
 internal sealed class TableMonitor(Database database, TableFilter filter, IConnectorContext context, TimeSpan interval) : IAsyncDisposable
 {
     /// <summary>The longest pause while the connector waits for its database or a table, so that the reported reason stays current.</summary>
-    private static readonly TimeSpan WhileWaiting = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxPauseWhileWaiting = TimeSpan.FromSeconds(5);
 
     private readonly CancellationTokenSource _stopping = new();
-    private volatile IReadOnlyList<TableTopic> _known = [];
+    private volatile IReadOnlyList<TableTopic> _knownTables = [];
     private volatile bool _isWaiting;
     private Task? _watching;
 
@@ -18,9 +18,9 @@ internal sealed class TableMonitor(Database database, TableFilter filter, IConne
     /// <exception cref="ConnectException">The database refuses to list its tables.</exception>
     public async Task<IReadOnlyList<TableTopic>> CheckAsync(CancellationToken cancellation)
     {
-        _known = await FindAsync(cancellation) ?? _known;
-        _watching ??= SupervisedLoop.Ends(context.Fail).Start(WatchAsync, _stopping.Token);
-        return _known;
+        _knownTables = await FindTablesAsync(cancellation) ?? _knownTables;
+        _watching ??= SupervisedLoop.Ends(context.Fail).Start(WatchTablesAsync, _stopping.Token);
+        return _knownTables;
     }
 
     public async ValueTask DisposeAsync()
@@ -30,22 +30,22 @@ internal sealed class TableMonitor(Database database, TableFilter filter, IConne
         _stopping.Dispose();
     }
 
-    private async Task WatchAsync()
+    private async Task WatchTablesAsync()
     {
         while (true)
         {
-            var pause = _isWaiting && WhileWaiting < interval ? WhileWaiting : interval;
+            var pause = _isWaiting && MaxPauseWhileWaiting < interval ? MaxPauseWhileWaiting : interval;
             await Task.Delay(pause, _stopping.Token);
-            if (await FindAsync(_stopping.Token) is { } tables && !tables.SequenceEqual(_known))
+            if (await FindTablesAsync(_stopping.Token) is { } tables && !tables.SequenceEqual(_knownTables))
             {
-                _known = tables;
+                _knownTables = tables;
                 context.RequestNewTasks();
             }
         }
     }
 
     /// <returns>Null while the database is unavailable.</returns>
-    private async Task<IReadOnlyList<TableTopic>?> FindAsync(CancellationToken cancellation)
+    private async Task<IReadOnlyList<TableTopic>?> FindTablesAsync(CancellationToken cancellation)
     {
         try
         {
@@ -53,33 +53,33 @@ internal sealed class TableMonitor(Database database, TableFilter filter, IConne
             var tables = filter.Choose(await database.Dialect.ListTablesAsync(connection, cancellation), out var missing);
             if (missing.Count > 0)
             {
-                Report($"Waits for tables that {database.Where} does not have: {string.Join(", ", missing)}.");
+                ReportWaitReason($"Waits for tables that {database.Where} does not have: {string.Join(", ", missing)}.");
             }
             else if (tables.Count == 0)
             {
-                Report($"Waits for tables: none in {database.Where} fits the settings.");
+                ReportWaitReason($"Waits for tables: none in {database.Where} fits the settings.");
             }
             else
             {
-                Report(null);
+                ReportWaitReason(null);
             }
 
             return tables;
         }
         catch (Exception e) when (database.Dialect.IsTransient(e) && !cancellation.IsCancellationRequested)
         {
-            Report($"Waits for {database.Where}: {Reasons.Of(e)}");
+            ReportWaitReason($"Waits for {database.Where}: {Reasons.Describe(e)}");
             return null;
         }
         catch (DbException e)
         {
-            throw new ConnectException($"{database.Where} does not list its tables: {Reasons.Of(e)}", e);
+            throw new ConnectException($"{database.Where} does not list its tables: {Reasons.Describe(e)}", e);
         }
     }
 
     /// <summary>All reasons have one subject, so that the newest reason replaces the one before it.</summary>
     /// <param name="reason">What the connector waits for; null for nothing.</param>
-    private void Report(string? reason)
+    private void ReportWaitReason(string? reason)
     {
         _isWaiting = reason is not null;
         context.ReportFailure("database", reason);

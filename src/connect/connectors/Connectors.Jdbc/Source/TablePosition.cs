@@ -67,30 +67,30 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
         }
 
         WideTime? time = null;
-        TimeSpan? shift = NumberOf(offset, ShiftKey) is { } shiftMs ? TimeSpan.FromMilliseconds(shiftMs) : null;
-        if (NumberOf(offset, TimeKey) is { } milliseconds)
+        TimeSpan? shift = FindNumber(offset, ShiftKey) is { } shiftMs ? TimeSpan.FromMilliseconds(shiftMs) : null;
+        if (FindNumber(offset, TimeKey) is { } milliseconds)
         {
             var moment = WideTime.OfMilliseconds(milliseconds);
-            if (NumberOf(offset, NanosKey) is { } nanos)
+            if (FindNumber(offset, NanosKey) is { } nanos)
             {
-                moment += new TimeSpan((nanos / NanosPerTick) - FractionOf(moment));
+                moment += new TimeSpan((nanos / NanosPerTick) - GetSubsecondTicks(moment));
             }
 
             time = moment == StoredMinusInfinity ? WideTime.MinusInfinity : moment + (shift ?? TimeSpan.Zero);
         }
 
-        return new TablePosition(time, NumberOf(offset, CounterKey))
+        return new TablePosition(time, FindNumber(offset, CounterKey))
         {
             Incarnation = offset.GetValueOrDefault(IncarnationKey) as string,
-            Row = NumberOf(offset, RowKey),
+            Row = FindNumber(offset, RowKey),
             Shift = shift,
-            TieBreaker = NumberOf(offset, TieBreakerKey),
-            Invalid = offset.GetValueOrDefault(InvalidTimeKey) is string invalid ? (invalid, NumberOf(offset, InvalidCounterKey)) : null,
+            TieBreaker = FindNumber(offset, TieBreakerKey),
+            Invalid = offset.GetValueOrDefault(InvalidTimeKey) is string invalid ? (invalid, FindNumber(offset, InvalidCounterKey)) : null,
         };
     }
 
     /// <summary>Returns the position after all rows with the given timestamp.</summary>
-    public TablePosition Pass(RowTime time)
+    public TablePosition AdvancePast(RowTime time)
     {
         if (time.Valid is not null)
         {
@@ -117,7 +117,7 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
         {
             var stored = time == WideTime.MinusInfinity ? StoredMinusInfinity : time - (Shift ?? TimeSpan.Zero);
             offset[TimeKey] = stored.Milliseconds;
-            offset[NanosKey] = FractionOf(stored) * NanosPerTick;
+            offset[NanosKey] = GetSubsecondTicks(stored) * NanosPerTick;
             if (Shift is { } shift)
             {
                 offset[ShiftKey] = (long)shift.TotalMilliseconds;
@@ -146,7 +146,7 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
 
     /// <summary>The source partitions under which a table's offset may be stored, newest format first.</summary>
     /// <param name="database">The name of the database, which newer Java drivers put before the schema.</param>
-    public static IEnumerable<IReadOnlyDictionary<string, object?>> PartitionsOf(TableName table, string? database)
+    public static IEnumerable<IReadOnlyDictionary<string, object?>> GetSourcePartitions(TableName table, string? database)
     {
         yield return CreateVersionedPartition(table);
         if (table.Catalog is null && table.Schema is not null && !string.IsNullOrEmpty(database))
@@ -159,9 +159,9 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
         static Dictionary<string, object?> CreateVersionedPartition(TableName table) => new() { ["protocol"] = "1", [TableKey] = table.ToString() };
     }
 
-    private static long FractionOf(WideTime time) => time.Folded.Ticks % TimeSpan.TicksPerSecond;
+    private static long GetSubsecondTicks(WideTime time) => time.Folded.Ticks % TimeSpan.TicksPerSecond;
 
-    private static long? NumberOf(IReadOnlyDictionary<string, object?> offset, string name)
+    private static long? FindNumber(IReadOnlyDictionary<string, object?> offset, string name)
     {
         try
         {

@@ -18,7 +18,7 @@ internal sealed class TableReader(
     private readonly List<string> _invalidDateColumns = [];
     private TablePosition _position = start;
     private Cursor? _cursor;
-    private string? _choice;
+    private string? _modeStatus;
     private DbCommand? _command;
     private DbDataReader? _rows;
     private List<ColumnReader> _columns = [];
@@ -27,9 +27,9 @@ internal sealed class TableReader(
     /// <summary>The columns of the running query: those of the table, and then the computed times.</summary>
     private List<Column> _selected = [];
     private bool _knowsServerClock;
-    private int _counterAt;
-    private int _countOfPage;
-    private RowFingerprint _print;
+    private int _counterOrdinal;
+    private int _rowsInPage;
+    private RowFingerprint _emptyFingerprint;
     private bool _isMissing;
 
     /// <summary>Whether the running query is that of a <see cref="Cursor.CatchUp"/>.</summary>
@@ -43,7 +43,7 @@ internal sealed class TableReader(
     /// <summary>
     /// The last row read, if the cursor has no counter. It is held back until the next row shows whether more rows have the same timestamp.
     /// </summary>
-    private (Struct Value, RowTime Time)? _waiting;
+    private (Struct Value, RowTime Time)? _pendingRow;
 
     /// <summary>An error that the next call throws, because the current call still has rows to return.</summary>
     private ExceptionDispatchInfo? _failure;
@@ -60,10 +60,10 @@ internal sealed class TableReader(
         try
         {
             Interlocked.Exchange(ref _failure, null)?.Throw();
-            var rows = _rows ?? await BeginAsync(connection, cancellation);
+            var rows = _rows ?? await StartQueryAsync(connection, cancellation);
             if (rows is null)
             {
-                Postpone();
+                ScheduleRetry();
                 return records;
             }
 
@@ -71,12 +71,12 @@ internal sealed class TableReader(
             {
                 if (!await rows.ReadAsync(cancellation))
                 {
-                    await FinishAsync(records);
+                    await FinishQueryAsync(records);
                     break;
                 }
 
-                _countOfPage++;
-                Take(rows, records);
+                _rowsInPage++;
+                ReadRow(rows, records);
             }
 
             return records;
@@ -92,7 +92,7 @@ internal sealed class TableReader(
         {
             await StopAsync();
             OnTableMissing();
-            Postpone();
+            ScheduleRetry();
             return records;
         }
         catch
@@ -111,7 +111,7 @@ internal sealed class TableReader(
         var command = _command;
         _rows = null;
         _command = null;
-        _waiting = null;
+        _pendingRow = null;
         try
         {
             if (rows is { IsClosed: false })
@@ -130,10 +130,10 @@ internal sealed class TableReader(
         await (command?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 
-    private string From => table is null ? $"(\n{settings.Query}\n) milena_query" : _dialect.Quote(table);
+    private string FromClause => table is null ? $"(\n{settings.Query}\n) milena_query" : _dialect.Quote(table);
 
     /// <summary>Schedules another try for a table that cannot be read yet. It comes soon, even if the poll interval is long.</summary>
-    private void Postpone()
+    private void ScheduleRetry()
     {
         var pause = settings.PollInterval < SourceSettings.UsualPoll ? settings.PollInterval.Value : SourceSettings.UsualPoll;
         DueAt = Environment.TickCount64 + (long)pause.TotalMilliseconds;
@@ -151,7 +151,7 @@ internal sealed class TableReader(
     }
 
     /// <returns>Null if the table cannot be read yet.</returns>
-    private async Task<DbDataReader?> BeginAsync(DbConnection connection, CancellationToken cancellation)
+    private async Task<DbDataReader?> StartQueryAsync(DbConnection connection, CancellationToken cancellation)
     {
         var columns = table is null
             ? await _dialect.DescribeQueryAsync(connection, settings.Query!, cancellation)
@@ -171,9 +171,9 @@ internal sealed class TableReader(
         var cursor = Cursor.Choose(settings, _dialect, Name, columns, out var choice);
         _isCatchUp = cursor.CatchUp is not null && _isCatchUpNext && Environment.TickCount64 >= _catchUpDueAt;
         _cursor = _isCatchUp ? cursor.CatchUp! : cursor;
-        if (choice != _choice)
+        if (choice != _modeStatus)
         {
-            _choice = choice;
+            _modeStatus = choice;
             context.ReportStatus($"mode of {Name}", choice);
         }
 
@@ -183,7 +183,7 @@ internal sealed class TableReader(
         }
 
         _columns = [.. columns.Select((column, index) => new ColumnReader(_dialect, column, index, settings, ReportInvalidDate))];
-        _print = new RowFingerprint(columns);
+        _emptyFingerprint = new RowFingerprint(columns);
         if (!cursor.CountsApart && _position.TieBreaker is { } tieBreaker)
         {
             // The settings or the table have changed since the offset was stored.
@@ -208,7 +208,7 @@ internal sealed class TableReader(
 
         var limit = _dialect.ReadsInPages && _cursor.IsExact ? settings.BatchRows : (int?)null;
         _selected = [.. columns, .. cursor.Times.Where(time => time.Formula is not null)];
-        _command = await TableQuery.CreateAsync(connection, _dialect, settings, From, _selected, cursor, _isCatchUp, _position, limit, cancellation);
+        _command = await TableQuery.CreateAsync(connection, _dialect, settings, FromClause, _selected, cursor, _isCatchUp, _position, limit, cancellation);
         var schema = Schema.OfStruct(table?.Name, [.. _columns.Select(column => column.Field)]);
         if (!schema.Equals(_schema))
         {
@@ -216,8 +216,8 @@ internal sealed class TableReader(
             ReportTypes();
         }
 
-        _counterAt = cursor.Counter is null ? -1 : columns.ToList().IndexOf(cursor.Counter);
-        _countOfPage = 0;
+        _counterOrdinal = cursor.Counter is null ? -1 : columns.ToList().IndexOf(cursor.Counter);
+        _rowsInPage = 0;
         _rows = await _command.ExecuteReaderAsync(cancellation);
         return _rows;
     }
@@ -227,13 +227,13 @@ internal sealed class TableReader(
     {
         if (!_knowsServerClock && _dialect is MySqlDialect && IsMoment(cursor.Times[0]))
         {
-            _position = await ServerClock.SettleAsync(connection, _position, settings.Clock, cancellation);
+            _position = await ServerClock.ResolvePositionAsync(connection, _position, settings.Clock, cancellation);
             _knowsServerClock = true;
         }
 
         if (_position.Time is null && settings.Config.Find(SourceConfig.Initial) is not null)
         {
-            _position = _position with { Time = await InitialTimeAsync(connection, cursor, cancellation) };
+            _position = _position with { Time = await GetInitialTimeAsync(connection, cursor, cancellation) };
         }
     }
 
@@ -271,7 +271,7 @@ internal sealed class TableReader(
     {
         // Refresh the fingerprint on each poll: rows are updated and deleted, and a new index can look like a new table. Read the row before the
         // incarnation, so that a row of a newer table is never stored with the old incarnation.
-        var isBetweenPages = _dialect.ReadsInPages && _countOfPage == settings.BatchRows;
+        var isBetweenPages = _dialect.ReadsInPages && _rowsInPage == settings.BatchRows;
         var current = table is null || isBetweenPages ? null : await FindLastRowAsync(connection, columns, counter, cancellation);
         var incarnation = table is null ? "" : await _dialect.FindIncarnationAsync(connection, table, cancellation);
         if (_position is not { Counter: { } last, Incarnation: { } before } || before == incarnation)
@@ -315,22 +315,22 @@ internal sealed class TableReader(
     private async Task<(long Counter, long Print)?> FindRowAsync(
         DbConnection connection, IReadOnlyList<Column> columns, Column counter, long? upTo, CancellationToken cancellation)
     {
-        await using var command = TableQuery.CreateLookup(connection, _dialect, From, columns, counter, upTo);
+        await using var command = TableQuery.CreateLookup(connection, _dialect, FromClause, columns, counter, upTo);
         await using var rows = await command.ExecuteReaderAsync(cancellation);
         if (!await rows.ReadAsync(cancellation))
         {
             return null;
         }
 
-        var fingerprint = _print;
+        var fingerprint = _emptyFingerprint;
         _columns.ForEach(column => fingerprint.Add(column.Read(rows)));
         return (Convert.ToInt64(rows.GetValue(columns.ToList().IndexOf(counter)), CultureInfo.InvariantCulture), fingerprint.Value);
     }
 
-    private void Take(DbDataReader row, List<SourceRecord> records)
+    private void ReadRow(DbDataReader row, List<SourceRecord> records)
     {
         var value = new Struct(_schema);
-        var fingerprint = _print;
+        var fingerprint = _emptyFingerprint;
         var needsFingerprint = _cursor!.Mode == ReadMode.Incrementing;
         foreach (var column in _columns)
         {
@@ -344,15 +344,15 @@ internal sealed class TableReader(
 
         if (_cursor.Mode == ReadMode.Bulk)
         {
-            records.Add(Record(value));
+            records.Add(CreateRecord(value));
             return;
         }
 
         var hasTimes = _cursor.Times.Count > 0;
-        var time = hasTimes ? TimeOf(row) : default;
+        var time = hasTimes ? ReadRowTime(row) : default;
         if (_cursor.IsExact)
         {
-            var counter = Convert.ToInt64(row.GetValue(_counterAt), CultureInfo.InvariantCulture);
+            var counter = Convert.ToInt64(row.GetValue(_counterOrdinal), CultureInfo.InvariantCulture);
             if (time.Invalid is { } invalid)
             {
                 _position = _position with { Invalid = (invalid, counter) };
@@ -362,21 +362,21 @@ internal sealed class TableReader(
                 _position = GetPositionAfterRow(time.Valid, counter, fingerprint.Value);
             }
 
-            records.Add(Record(value));
+            records.Add(CreateRecord(value));
             return;
         }
 
-        if (_waiting is { } before)
+        if (_pendingRow is { } before)
         {
             if (time.IsAfter(before.Time))
             {
-                _position = _position.Pass(before.Time);
+                _position = _position.AdvancePast(before.Time);
             }
 
-            records.Add(Record(before.Value));
+            records.Add(CreateRecord(before.Value));
         }
 
-        _waiting = (value, time);
+        _pendingRow = (value, time);
     }
 
     private TablePosition GetPositionAfterRow(WideTime? time, long counter, long fingerprint)
@@ -395,16 +395,16 @@ internal sealed class TableReader(
         return _position with { Time = time, Counter = counter, Row = row, Invalid = null };
     }
 
-    private async ValueTask FinishAsync(List<SourceRecord> records)
+    private async ValueTask FinishQueryAsync(List<SourceRecord> records)
     {
-        if (_waiting is { } last)
+        if (_pendingRow is { } last)
         {
-            _position = _position.Pass(last.Time);
-            records.Add(Record(last.Value));
-            _waiting = null;
+            _position = _position.AdvancePast(last.Time);
+            records.Add(CreateRecord(last.Value));
+            _pendingRow = null;
         }
 
-        var isPageFull = _dialect.ReadsInPages && _cursor!.IsExact && _countOfPage == settings.BatchRows;
+        var isPageFull = _dialect.ReadsInPages && _cursor!.IsExact && _rowsInPage == settings.BatchRows;
         var isChosenBulk = _cursor!.Mode == ReadMode.Bulk && settings.Mode is null;
         var pollInterval = settings.PollInterval ?? SourceSettings.UsualPoll;
         var pause = isChosenBulk ? settings.BulkInterval : pollInterval;
@@ -424,7 +424,7 @@ internal sealed class TableReader(
         {
             // The query by time finds the rows that were left out. A suffix may have limited the rows, so then only an
             // empty result proves that the catch-up is complete.
-            var isComplete = settings.Suffix.Length == 0 || _countOfPage == 0;
+            var isComplete = settings.Suffix.Length == 0 || _rowsInPage == 0;
             var hasReachedEnd = _position.Counter >= end.Counter;
             if (isComplete && !hasReachedEnd)
             {
@@ -438,7 +438,7 @@ internal sealed class TableReader(
         _command = null;
     }
 
-    private SourceRecord Record(Struct value)
+    private SourceRecord CreateRecord(Struct value)
     {
         var hasOffset = _cursor!.Mode != ReadMode.Bulk || _isCatchUp;
         var offset = hasOffset ? _position.ToOffset() : new Dictionary<string, object?>();
@@ -446,7 +446,7 @@ internal sealed class TableReader(
     }
 
     /// <summary>The row's first timestamp column that is not null.</summary>
-    private RowTime TimeOf(DbDataReader row)
+    private RowTime ReadRowTime(DbDataReader row)
     {
         foreach (var column in _cursor!.Times)
         {
@@ -455,7 +455,7 @@ internal sealed class TableReader(
             {
                 if (_dialect.ReadTime(row, ordinal) is { } time)
                 {
-                    return new RowTime(InUtc(time, column));
+                    return new RowTime(ConvertToUtc(time, column));
                 }
 
                 return new RowTime(null, _dialect.ReadInvalidTime(row, ordinal));
@@ -467,9 +467,9 @@ internal sealed class TableReader(
 
     private bool IsMoment(Column column) => _dialect.Classify(TypeName.Parse(column.Type)).Kind == ColumnKind.Moment;
 
-    private WideTime InUtc(WideTime time, Column column) => IsMoment(column) ? time : settings.Clock.ToUtc(time);
+    private WideTime ConvertToUtc(WideTime time, Column column) => IsMoment(column) ? time : settings.Clock.ToUtc(time);
 
-    private async Task<WideTime> InitialTimeAsync(DbConnection connection, Cursor cursor, CancellationToken cancellation)
+    private async Task<WideTime> GetInitialTimeAsync(DbConnection connection, Cursor cursor, CancellationToken cancellation)
     {
         var initial = settings.Config.GetLong(SourceConfig.Initial);
         if (initial != -1)
@@ -481,13 +481,13 @@ internal sealed class TableReader(
         var isEarly = !cursor.Times[0].IsTouched;
         if (await _dialect.ReadNowAsync(connection, type, TimeSpan.Zero, settings.Clock.Zone, isEarly, cancellation) is { } now)
         {
-            return InUtc(now, cursor.Times[0]);
+            return ConvertToUtc(now, cursor.Times[0]);
         }
 
         await using var command = connection.CreateCommand();
         command.CommandText = $"SELECT {_dialect.Now(type, TimeSpan.Zero, settings.Clock.Zone, isEarly)}";
         await using var reader = await command.ExecuteReaderAsync(cancellation);
         await reader.ReadAsync(cancellation);
-        return InUtc(_dialect.ReadTime(reader, 0) ?? DateTime.UtcNow, cursor.Times[0]);
+        return ConvertToUtc(_dialect.ReadTime(reader, 0) ?? DateTime.UtcNow, cursor.Times[0]);
     }
 }

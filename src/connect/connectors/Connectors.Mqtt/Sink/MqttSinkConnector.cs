@@ -48,10 +48,10 @@ public sealed class MqttSinkConnector : SinkConnector
     }
 
     public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
-        new([.. Enumerable.Range(0, max).Select(SettingsOfTask)]);
+        new([.. Enumerable.Range(0, max).Select(CreateTaskSettings)]);
 
     public override SinkTask CreateTask() => new MqttSinkTask();
 
-    private Dictionary<string, string?> SettingsOfTask(int index) =>
+    private Dictionary<string, string?> CreateTaskSettings(int index) =>
         new(_settings.WithConverters()) { [MqttSourceConnector.Task] = index.ToString(CultureInfo.InvariantCulture) };
 }

@@ -22,8 +22,8 @@ internal sealed class MqttSinkTask() : BatchSinkTask("broker")
     private TopicNames _topics = null!;
     private MqttQualityOfServiceLevel _qos;
     private bool _isRetained;
-    private bool _takesProperties;
-    private int _atOnce = MaxConcurrency;
+    private bool _supportsProperties;
+    private int _maxInFlight = MaxConcurrency;
     private uint? _maxPacketBytes;
     private IMqttClient? _client;
 
@@ -55,9 +55,9 @@ internal sealed class MqttSinkTask() : BatchSinkTask("broker")
         var task = taskSetting is null ? 0 : int.Parse(taskSetting, CultureInfo.InvariantCulture);
         _topics = new TopicNames(config);
         _broker = new Broker(config, $"milena-{Context.ConnectorName}", task);
-        _qos = (MqttQualityOfServiceLevel)MqttConfig.QosOf(config);
+        _qos = (MqttQualityOfServiceLevel)MqttConfig.GetQos(config);
         _isRetained = config.IsSet(MqttConfig.Retained);
-        _takesProperties = config.GetString(MqttConfig.Version) == "5";
+        _supportsProperties = config.GetString(MqttConfig.Version) == "5";
         return Task.CompletedTask;
     }
 
@@ -66,7 +66,7 @@ internal sealed class MqttSinkTask() : BatchSinkTask("broker")
         try
         {
             var client = await ConnectAsync(cancellation);
-            foreach (var batch in records.Chunk(_atOnce))
+            foreach (var batch in records.Chunk(_maxInFlight))
             {
                 await PublishAsync(client, batch, cancellation);
             }
@@ -95,7 +95,7 @@ internal sealed class MqttSinkTask() : BatchSinkTask("broker")
 
         // With QoS 2, send one message at a time: brokers order messages by the second exchange, whose order this task does not control.
         var brokerLimit = session.ReceiveMaximum is > 0 ? session.ReceiveMaximum.Value : MaxConcurrency;
-        _atOnce = _qos == MqttQualityOfServiceLevel.ExactlyOnce ? 1 : Math.Min(MaxConcurrency, brokerLimit);
+        _maxInFlight = _qos == MqttQualityOfServiceLevel.ExactlyOnce ? 1 : Math.Min(MaxConcurrency, brokerLimit);
         return _client;
     }
 
@@ -133,17 +133,17 @@ internal sealed class MqttSinkTask() : BatchSinkTask("broker")
     {
         var message = new MqttApplicationMessage
         {
-            Topic = _topics.Of(record),
-            PayloadSegment = new ArraySegment<byte>(Payload.Of(record.ValueSchema, record.Value)),
+            Topic = _topics.GetTopic(record),
+            PayloadSegment = new ArraySegment<byte>(Payload.ToBytes(record.ValueSchema, record.Value)),
             QualityOfServiceLevel = _qos,
             Retain = _isRetained,
             UserProperties = CreateUserProperties(record),
         };
 
         // The broker would close the connection, which looks like an outage.
-        if (_maxPacketBytes is { } max && SizeOf(message) > max)
+        if (_maxPacketBytes is { } max && GetPacketSize(message) > max)
         {
-            throw new DataException($"The message has {SizeOf(message)} bytes, and {_broker.Name} takes packets of {max}.");
+            throw new DataException($"The message has {GetPacketSize(message)} bytes, and {_broker.Name} takes packets of {max}.");
         }
 
         var result = await client.PublishAsync(message, cancellation);
@@ -162,18 +162,18 @@ internal sealed class MqttSinkTask() : BatchSinkTask("broker")
 
     private List<MqttUserProperty>? CreateUserProperties(SinkRecord record)
     {
-        if (!_takesProperties || record.Headers.Count == 0)
+        if (!_supportsProperties || record.Headers.Count == 0)
         {
             return null;
         }
 
         var properties = record.Headers.Select(header =>
-            new MqttUserProperty(header.Name, (ReadOnlyMemory<byte>)Payload.Of(header.Schema, header.Value)));
+            new MqttUserProperty(header.Name, (ReadOnlyMemory<byte>)Payload.ToBytes(header.Schema, header.Value)));
         return [.. properties];
     }
 
     /// <summary>The size of the PUBLISH packet in MQTT 5.</summary>
-    private long SizeOf(MqttApplicationMessage message)
+    private long GetPacketSize(MqttApplicationMessage message)
     {
         const int PacketTypeBytes = 1;
         const int StringLengthBytes = 2;

@@ -8,7 +8,7 @@ internal static class Payload
     private static readonly PlainJson Json = new() { Times = JsonTimes.PaddedText, Floats = JsonFloats.Shortest, Maps = JsonMaps.Objects };
 
     /// <exception cref="DataException">There is no JSON for the value.</exception>
-    public static byte[] Of(Schema? schema, object? value) => value switch
+    public static byte[] ToBytes(Schema? schema, object? value) => value switch
     {
         null => [],
         byte[] bytes => bytes,
@@ -16,5 +16,5 @@ internal static class Payload
         _ => Json.ToUtf8(schema, value).ToArray(),
     };
 
-    public static string TextOf(Schema? schema, object value) => Encoding.UTF8.GetString(Of(schema, value));
+    public static string ToText(Schema? schema, object value) => Encoding.UTF8.GetString(ToBytes(schema, value));
 }

@@ -7,7 +7,7 @@ internal sealed class TopicNames(ConfigValues config)
     private readonly Dictionary<string, string> _targets = ReadKcqlTargets(config);
 
     /// <exception cref="DataException">No valid topic can be made from the record.</exception>
-    public string Of(SinkRecord record)
+    public string GetTopic(SinkRecord record)
     {
         var format = _targets.GetValueOrDefault(record.Origin.Topic) switch
         {
@@ -20,7 +20,7 @@ internal sealed class TopicNames(ConfigValues config)
         if (name.Contains("${key}", StringComparison.Ordinal))
         {
             var key = record.Key ?? throw new DataException("The record has no key, which is to be its MQTT topic.");
-            name = name.Replace("${key}", Payload.TextOf(record.KeySchema, key), StringComparison.Ordinal);
+            name = name.Replace("${key}", Payload.ToText(record.KeySchema, key), StringComparison.Ordinal);
         }
 
         if (name.Length == 0 || name.AsSpan().IndexOfAny("+#\0") >= 0)

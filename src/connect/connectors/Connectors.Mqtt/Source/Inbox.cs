@@ -33,8 +33,8 @@ internal sealed class Inbox
 
     private readonly Lock _lock = new();
     private readonly Queue<IncomingMessage> _waiting = [];
-    private readonly Dictionary<ushort, IncomingMessage> _unconfirmed = [];
-    private readonly SemaphoreSlim _news = new(0);
+    private readonly Dictionary<ushort, IncomingMessage> _unacknowledged = [];
+    private readonly SemaphoreSlim _messageAdded = new(0);
     private long _bytes;
 
     public int Count
@@ -66,7 +66,7 @@ internal sealed class Inbox
         lock (_lock)
         {
             var needsAck = packet.QualityOfServiceLevel != MqttQualityOfServiceLevel.AtMostOnce;
-            var original = needsAck && packet.Dup ? _unconfirmed.GetValueOrDefault(packet.PacketIdentifier) : null;
+            var original = needsAck && packet.Dup ? _unacknowledged.GetValueOrDefault(packet.PacketIdentifier) : null;
             if (original is not null && original.Packet.Topic == packet.Topic)
             {
                 original.Connection = connection;
@@ -77,39 +77,39 @@ internal sealed class Inbox
                 var message = new IncomingMessage(packet, connection);
                 if (needsAck)
                 {
-                    _unconfirmed[packet.PacketIdentifier] = message;
+                    _unacknowledged[packet.PacketIdentifier] = message;
                 }
 
                 _waiting.Enqueue(message);
                 _bytes += message.Payload.Length;
-                if (_news.CurrentCount == 0)
+                if (_messageAdded.CurrentCount == 0)
                 {
-                    _news.Release();
+                    _messageAdded.Release();
                 }
             }
         }
 
         if (redelivered is { HasArrived: true })
         {
-            await ConfirmAsync(redelivered, cancellation);
+            await AcknowledgeAsync(redelivered, cancellation);
         }
     }
 
     /// <summary>The next messages; empty if none come within the given time.</summary>
     public async ValueTask<IReadOnlyList<IncomingMessage>> TakeAsync(int max, TimeSpan timeout, CancellationToken cancellation)
     {
-        var messages = Take(max);
+        var messages = DequeueMessages(max);
         if (messages.Count == 0)
         {
-            await _news.WaitAsync(timeout, cancellation);
-            messages = Take(max);
+            await _messageAdded.WaitAsync(timeout, cancellation);
+            messages = DequeueMessages(max);
         }
 
         return messages;
     }
 
     /// <summary>Acknowledges a message whose record is in its topic, so that the broker may forget it.</summary>
-    public async Task ConfirmAsync(IncomingMessage message, CancellationToken cancellation)
+    public async Task AcknowledgeAsync(IncomingMessage message, CancellationToken cancellation)
     {
         var id = message.Packet.PacketIdentifier;
         var isExactlyOnce = message.Packet.QualityOfServiceLevel == MqttQualityOfServiceLevel.ExactlyOnce;
@@ -117,7 +117,7 @@ internal sealed class Inbox
         lock (_lock)
         {
             message.HasArrived = true;
-            if (_unconfirmed.GetValueOrDefault(id) != message)
+            if (_unacknowledged.GetValueOrDefault(id) != message)
             {
                 // The broker has forgotten the session.
                 return;
@@ -128,7 +128,7 @@ internal sealed class Inbox
             {
                 // With QoS 1, the broker may reuse the id as soon as it has the acknowledgement. With QoS 2, the id stays in use
                 // until the second exchange.
-                _unconfirmed.Remove(id);
+                _unacknowledged.Remove(id);
             }
         }
 
@@ -143,7 +143,7 @@ internal sealed class Inbox
             // The connection is lost. The broker sends the message again over the next one, and gets the response there.
             lock (_lock)
             {
-                _unconfirmed.TryAdd(id, message);
+                _unacknowledged.TryAdd(id, message);
             }
         }
     }
@@ -153,7 +153,7 @@ internal sealed class Inbox
     {
         lock (_lock)
         {
-            _unconfirmed.Remove(id);
+            _unacknowledged.Remove(id);
         }
     }
 
@@ -162,11 +162,11 @@ internal sealed class Inbox
     {
         lock (_lock)
         {
-            _unconfirmed.Clear();
+            _unacknowledged.Clear();
         }
     }
 
-    private List<IncomingMessage> Take(int max)
+    private List<IncomingMessage> DequeueMessages(int max)
     {
         lock (_lock)
         {

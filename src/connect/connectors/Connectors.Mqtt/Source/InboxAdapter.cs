@@ -18,13 +18,13 @@ namespace Milena.Connectors.Mqtt;
 /// </remarks>
 internal sealed class InboxAdapter(IMqttChannelAdapter connection, Inbox inbox) : IMqttChannelAdapter
 {
-    private static readonly TimeSpan CheckAgain = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan FullInboxPollInterval = TimeSpan.FromMilliseconds(10);
 
     /// <summary>The number of pings that the broker has not responded to.</summary>
-    private int _tests;
+    private int _pendingPings;
 
     /// <summary>The number of pings that got their responses here. The broker's responses to them come later, and are dropped.</summary>
-    private int _responded;
+    private int _locallyAnsweredPings;
 
     public long BytesReceived => connection.BytesReceived;
 
@@ -48,7 +48,7 @@ internal sealed class InboxAdapter(IMqttChannelAdapter connection, Inbox inbox) 
     {
         if (packet is MqttPingReqPacket)
         {
-            Interlocked.Increment(ref _tests);
+            Interlocked.Increment(ref _pendingPings);
         }
 
         return connection.SendPacketAsync(packet, cancellationToken);
@@ -60,13 +60,13 @@ internal sealed class InboxAdapter(IMqttChannelAdapter connection, Inbox inbox) 
         {
             while (inbox.IsFull)
             {
-                if (Volatile.Read(ref _tests) > _responded)
+                if (Volatile.Read(ref _pendingPings) > _locallyAnsweredPings)
                 {
-                    _responded++;
+                    _locallyAnsweredPings++;
                     return new MqttPingRespPacket();
                 }
 
-                await Task.Delay(CheckAgain, cancellationToken);
+                await Task.Delay(FullInboxPollInterval, cancellationToken);
             }
 
             var packet = await connection.ReceivePacketAsync(cancellationToken);
@@ -76,13 +76,13 @@ internal sealed class InboxAdapter(IMqttChannelAdapter connection, Inbox inbox) 
                     await inbox.AddAsync(message, connection, cancellationToken);
                     break;
                 case MqttPingRespPacket:
-                    Interlocked.Decrement(ref _tests);
-                    if (_responded == 0)
+                    Interlocked.Decrement(ref _pendingPings);
+                    if (_locallyAnsweredPings == 0)
                     {
                         return packet;
                     }
 
-                    _responded--;
+                    _locallyAnsweredPings--;
                     break;
                 case MqttPubRelPacket released:
                     inbox.Release(released.PacketIdentifier);
@@ -103,8 +103,8 @@ internal sealed class InboxAdapter(IMqttChannelAdapter connection, Inbox inbox) 
 
 internal sealed class InboxAdapterFactory(Inbox inbox) : IMqttClientAdapterFactory
 {
-    private readonly MqttClientAdapterFactory _usual = new();
+    private readonly MqttClientAdapterFactory _defaultFactory = new();
 
     public IMqttChannelAdapter CreateClientAdapter(MqttClientOptions options, MqttPacketInspector packetInspector, IMqttNetLogger logger) =>
-        new InboxAdapter(_usual.CreateClientAdapter(options, packetInspector, logger), inbox);
+        new InboxAdapter(_defaultFactory.CreateClientAdapter(options, packetInspector, logger), inbox);
 }

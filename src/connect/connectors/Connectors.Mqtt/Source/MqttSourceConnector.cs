@@ -47,7 +47,7 @@ public sealed class MqttSourceConnector : SourceConnector
     {
         var sharedProblems = MqttConfig.FindProblems(config);
         var topicsKey = config.Find(MqttConfig.Kcql) is null ? Topics : MqttConfig.Kcql;
-        return new([.. sharedProblems, .. ConfigChecks.ProblemsOf(topicsKey, () => Subscription.Of(config))]);
+        return new([.. sharedProblems, .. ConfigChecks.ProblemsOf(topicsKey, () => Subscription.FromConfig(config))]);
     }
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
@@ -59,7 +59,7 @@ public sealed class MqttSourceConnector : SourceConnector
 
     public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation)
     {
-        var all = Subscription.Of(_config);
+        var all = Subscription.FromConfig(_config);
         var count = all.Any(subscription => subscription.IsShared) ? max : Math.Min(max, all.Count);
         return new([.. Enumerable.Range(0, count).Select(index => CreateTaskSettings(index, count))]);
     }
@@ -83,7 +83,7 @@ public sealed class MqttSourceConnector : SourceConnector
 
     private static string? FindMessageLossWarning(ConfigValues config)
     {
-        var qos = MqttConfig.QosOf(config);
+        var qos = MqttConfig.GetQos(config);
         var isCleanSession = config.IsSet(MqttConfig.CleanSession);
         if (qos == 0)
         {

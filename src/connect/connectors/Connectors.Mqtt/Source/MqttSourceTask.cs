@@ -28,8 +28,8 @@ internal sealed class MqttSourceTask : SourceTask
         var task = GetIntSetting(MqttSourceConnector.Task, 0);
         var tasks = GetIntSetting(MqttSourceConnector.Tasks, 1);
         var broker = new Broker(config, $"milena-{context.ConnectorName}", task);
-        var qos = MqttConfig.QosOf(config);
-        _subscriptions = Subscription.ForTask(Subscription.Of(config), task, tasks);
+        var qos = MqttConfig.GetQos(config);
+        _subscriptions = Subscription.ForTask(Subscription.FromConfig(config), task, tasks);
         _partition = new Dictionary<string, object?> { [Client] = broker.ClientId };
         List<string> filters = [.. _subscriptions.Select(subscription => subscription.Filter).Distinct()];
 
@@ -67,7 +67,7 @@ internal sealed class MqttSourceTask : SourceTask
         var records = new List<SourceRecord>(messages.Count);
         foreach (var message in messages)
         {
-            var record = RecordOf(message);
+            var record = CreateRecord(message);
             records.Add(record);
             if (message.Packet.QualityOfServiceLevel != MqttQualityOfServiceLevel.AtMostOnce)
             {
@@ -85,7 +85,7 @@ internal sealed class MqttSourceTask : SourceTask
             if (_inFlight.TryPeek(out var next) && ReferenceEquals(next.Record, record))
             {
                 _inFlight.Dequeue();
-                await _inbox.ConfirmAsync(next.Message, cancellation);
+                await _inbox.AcknowledgeAsync(next.Message, cancellation);
             }
         }
     }
@@ -100,7 +100,7 @@ internal sealed class MqttSourceTask : SourceTask
         await base.DisposeAsync();
     }
 
-    private SourceRecord RecordOf(IncomingMessage message)
+    private SourceRecord CreateRecord(IncomingMessage message)
     {
         var packet = message.Packet;
         List<Header> headers =
@@ -128,7 +128,7 @@ internal sealed class MqttSourceTask : SourceTask
 
         headers.AddRange((packet.UserProperties ?? []).Select(property => new Header(property.Name, Schema.String, property.ReadValueAsString())));
         return new SourceRecord(
-            _partition, _offset, Subscription.TargetOf(_subscriptions, packet.Topic), Schema.Bytes, message.Payload, Schema.String, packet.Topic,
+            _partition, _offset, Subscription.GetTargetTopic(_subscriptions, packet.Topic), Schema.Bytes, message.Payload, Schema.String, packet.Topic,
             Timestamp: message.Time)
         {
             Headers = headers

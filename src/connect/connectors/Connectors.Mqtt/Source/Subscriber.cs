@@ -14,7 +14,7 @@ internal sealed class Subscriber(
 {
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
 
-    private readonly CancellationTokenSource _ending = new();
+    private readonly CancellationTokenSource _stopping = new();
     private readonly InboxAdapterFactory _adapters = new(inbox);
     private IReadOnlyList<string> _subscribed = subscribed;
     private Task _running = Task.CompletedTask;
@@ -22,20 +22,20 @@ internal sealed class Subscriber(
 
     public void Start() => _running = SupervisedLoop.Restarts((error, _) => reportFailure($"Waits for {broker.Name}: {error.Message}"))
         .Unless(error => error is not RetriableException, error => _failure = error)
-        .Start(async () => throw new RetriableException(await StayAsync()), _ending.Token);
+        .Start(async () => throw new RetriableException(await RunConnectionAsync()), _stopping.Token);
 
     /// <exception cref="ConnectException">The broker refuses.</exception>
     public Task CheckAsync() => _failure is { } failure ? Task.FromException(failure) : Task.CompletedTask;
 
     public async ValueTask DisposeAsync()
     {
-        await _ending.CancelAsync();
+        await _stopping.CancelAsync();
         await _running;
-        _ending.Dispose();
+        _stopping.Dispose();
     }
 
     /// <returns>Why the connection has ended.</returns>
-    private async Task<string> StayAsync()
+    private async Task<string> RunConnectionAsync()
     {
         var lost = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var client = new MqttClientFactory().CreateMqttClient(_adapters);
@@ -49,20 +49,20 @@ internal sealed class Subscriber(
 
             return Task.CompletedTask;
         };
-        var session = await broker.ConnectAsync(client, _ending.Token);
+        var session = await broker.ConnectAsync(client, _stopping.Token);
         try
         {
             await SubscribeAsync(client, session.IsSessionPresent);
             reportFailure(null);
-            return await lost.Task.WaitAsync(_ending.Token);
+            return await lost.Task.WaitAsync(_stopping.Token);
         }
-        catch (Exception e) when (e is not ConnectException && !_ending.IsCancellationRequested)
+        catch (Exception e) when (e is not ConnectException && !_stopping.IsCancellationRequested)
         {
             throw new RetriableException(e.GetBaseException().Message, e);
         }
         finally
         {
-            await LeaveAsync(client);
+            await DisconnectAsync(client);
         }
     }
 
@@ -72,7 +72,7 @@ internal sealed class Subscriber(
     private async Task SubscribeAsync(IMqttClient client, bool isSessionPresent)
     {
         var existing = isSessionPresent ? _subscribed : [];
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_ending.Token);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
         timeout.CancelAfter(client.Options.Timeout);
         if (existing.Except(wanted).ToList() is { Count: > 0 } unwanted)
         {
@@ -81,7 +81,7 @@ internal sealed class Subscriber(
 
         if (wanted.Except(existing).ToList() is { Count: > 0 } missing)
         {
-            var result = await client.SubscribeAsync(new MqttClientSubscribeOptions { TopicFilters = [.. missing.Select(FilterOf)] }, timeout.Token);
+            var result = await client.SubscribeAsync(new MqttClientSubscribeOptions { TopicFilters = [.. missing.Select(CreateTopicFilter)] }, timeout.Token);
             if (result.Items.FirstOrDefault(item => item.ResultCode > MqttClientSubscribeResultCode.GrantedQoS2) is { } rejected)
             {
                 throw new ConnectException($"{broker.Name} refuses the subscription to {rejected.TopicFilter.Topic}: {rejected.ResultCode}");
@@ -91,11 +91,11 @@ internal sealed class Subscriber(
         _subscribed = wanted;
     }
 
-    private MqttTopicFilter FilterOf(string topic) =>
+    private MqttTopicFilter CreateTopicFilter(string topic) =>
         new() { Topic = topic, QualityOfServiceLevel = (MqttQualityOfServiceLevel)qos, RetainAsPublished = false };
 
     /// <summary>Disconnects cleanly, so that the broker does not publish the will message.</summary>
-    private static async Task LeaveAsync(IMqttClient client)
+    private static async Task DisconnectAsync(IMqttClient client)
     {
         if (!client.IsConnected)
         {

@@ -15,7 +15,7 @@ internal sealed partial record Subscription(string Filter, string Target)
     public bool IsShared => Filter.StartsWith(Shared, StringComparison.Ordinal);
 
     /// <exception cref="ConfigException">Nothing is wanted, or a filter is wrong.</exception>
-    public static IReadOnlyList<Subscription> Of(ConfigValues config)
+    public static IReadOnlyList<Subscription> FromConfig(ConfigValues config)
     {
         var subscriptions = ReadSubscriptions(config);
         if (subscriptions.Count == 0)
@@ -23,7 +23,7 @@ internal sealed partial record Subscription(string Filter, string Target)
             throw new ConfigException($"The required setting \"{MqttSourceConnector.Topics}\" is missing.");
         }
 
-        if (subscriptions.Find(subscription => !IsFilter(subscription.Filter)) is { } invalid)
+        if (subscriptions.Find(subscription => !IsValidFilter(subscription.Filter)) is { } invalid)
         {
             throw new ConfigException(
                 MqttSourceConnector.Topics,
@@ -42,7 +42,7 @@ internal sealed partial record Subscription(string Filter, string Target)
     /// <summary>
     /// The topic for a message. If no filter matches, as with broker-specific filters, the first subscription is used so that no message is lost.
     /// </summary>
-    public static string TargetOf(IReadOnlyList<Subscription> all, string topic)
+    public static string GetTargetTopic(IReadOnlyList<Subscription> all, string topic)
     {
         var match = all.Count == 1 ? all[0] : all.FirstOrDefault(subscription => subscription.Matches(topic));
         var target = (match ?? all[0]).Target;
@@ -66,7 +66,7 @@ internal sealed partial record Subscription(string Filter, string Target)
         return MqttTopicFilterComparer.Compare(topic, filterWithoutGroup) == MqttTopicFilterCompareResult.IsMatch;
     }
 
-    private static bool IsFilter(string filter)
+    private static bool IsValidFilter(string filter)
     {
         var levels = filter.Split('/');
         foreach (var (index, level) in levels.Index())

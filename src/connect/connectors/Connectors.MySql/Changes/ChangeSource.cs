@@ -13,7 +13,7 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
     private readonly CaptureWarnings _warnings = new(context);
     private Position? _position = position;
     private ChangeStream? _stream;
-    private Position? _rest;
+    private Position? _lastIdlePosition;
     private bool _hasSnapshot;
 
     public bool IsConnected => _stream is { HasEvents: true };
@@ -26,16 +26,16 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
     private MissedChanges Missed => new(settings, context, forget: ForgetPosition);
 
     public IAsyncEnumerable<SourceRecord> ReadAsync(CancellationToken cancellation) =>
-        Missed.WatchAsync(ReadOnAsync(cancellation), DescribeMissingLog, cancellation);
+        Missed.WatchAsync(ReadSnapshotAndChangesAsync(cancellation), DescribeMissingLog, cancellation);
 
     public IReadOnlyDictionary<string, object?>? FindRest()
     {
-        if (_stream?.Rest is not { } idlePosition || ReferenceEquals(idlePosition, _rest))
+        if (_stream?.Rest is not { } idlePosition || ReferenceEquals(idlePosition, _lastIdlePosition))
         {
             return null;
         }
 
-        _rest = idlePosition;
+        _lastIdlePosition = idlePosition;
         return idlePosition.ToOffset();
     }
 
@@ -80,13 +80,13 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
         };
     }
 
-    private async IAsyncEnumerable<SourceRecord> ReadOnAsync([EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<SourceRecord> ReadSnapshotAndChangesAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
         await using var session = await server.OpenAsync(cancellation);
         var state = await ServerState.ReadAsync(session, cancellation);
         var catalog = new TableCatalog(session, settings, state.IsMariaDb);
         var tables = await catalog.ListAsync(cancellation);
-        ReportNotes(state, tables);
+        ReportStartupWarnings(state, tables);
         if (HasChanges)
         {
             await state.CheckAsync(session, tables, cancellation);
@@ -111,7 +111,7 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
 
             var snapshotTables = await snapshot.ListAsync(cancellation);
             // The replay overwrites rows that DDL has converted or brought since, so an incremental snapshot reads those tables after it.
-            progress.Reset(snapshotTables.Where(table => !rewrites.Exists(statement => statement.Touches(table))).Select(ChunkSource.Named));
+            progress.Reset(snapshotTables.Where(table => !rewrites.Exists(statement => statement.Touches(table))).Select(ChunkSource.ToListedTable));
             // Store the position before the first row: after a crash, it tells from where the rows that have arrived must be followed.
             _position = next with { IsInSnapshot = true };
             yield return SourceRecord.OfOffset(_envelope.Partition, _position.ToOffset());
@@ -139,7 +139,7 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
             throw new MissedChangesException(gap);
         }
 
-        _position = await CompleteAsync(session, state, _position!, cancellation);
+        _position = await CompletePositionAsync(session, state, _position!, cancellation);
         await using var added = new AddedTables(server, session, state, settings, _envelope, context, progress, types, _position)
         {
             Rewrites = rewrites,
@@ -172,7 +172,7 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
             return (replayStart, rewrites);
         }
 
-        var start = await CompleteAsync(session, state, snapshotPosition, cancellation);
+        var start = await CompletePositionAsync(session, state, snapshotPosition, cancellation);
         if (_position is not null)
         {
             Missed.Report("the server's log does not continue at the offset");
@@ -188,7 +188,7 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
     }
 
     /// <summary>Adds what lets a later run recognize the position: its GTIDs, and the time of its file.</summary>
-    private async Task<Position> CompleteAsync(Session session, ServerState state, Position place, CancellationToken cancellation)
+    private async Task<Position> CompletePositionAsync(Session session, ServerState state, Position place, CancellationToken cancellation)
     {
         place = await state.WithGtidsAsync(session, place, cancellation);
         if (place.FileCreated is not null || place.LogOf != state.Identity)
@@ -254,7 +254,7 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
         }
     }
 
-    private void ReportNotes(ServerState state, List<TableName> tables)
+    private void ReportStartupWarnings(ServerState state, List<TableName> tables)
     {
         var unused = settings.FindUnused([.. tables.Select(table => (table.Database, table.Name))]);
         string? tablesWarning = null;

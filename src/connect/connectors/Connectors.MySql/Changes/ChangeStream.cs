@@ -10,18 +10,18 @@ internal sealed class ChangeStream(
 {
     /// <summary>The tables of the transaction, by their ids; null for those that are not read.</summary>
     private readonly Dictionary<long, LoggedTable?> _tables = [];
-    private readonly Position _resume = from;
+    private readonly Position _resumePosition = from;
     private GtidSet? _gtids = from.Gtids is null ? null : GtidSet.Parse(from.Gtids, state.IsMariaDb);
-    private LoggedTransaction? _open;
+    private LoggedTransaction? _transaction;
     private BinlogPosition? _fileStart;
     private long? _fileCreated;
-    private volatile Position? _rest;
+    private volatile Position? _idlePosition;
 
     /// <summary>The position after the last record that was returned.</summary>
     public Position Position { get; private set; } = from;
 
     /// <summary>The position after the last transaction; null while the next one is read. Another thread may ask.</summary>
-    public Position? Rest => _rest;
+    public Position? Rest => _idlePosition;
 
     /// <inheritdoc cref="IChangeSource.IsWithinChange"/>
     public bool IsWithinChange { get; private set; }
@@ -40,7 +40,7 @@ internal sealed class ChangeStream(
                 }
             }
 
-            if (_open is null && added.Snapshot.IsDue)
+            if (_transaction is null && added.Snapshot.IsDue)
             {
                 await foreach (var record in added.Snapshot.ContinueAsync(Position.ToOffset(), cancellation))
                 {
@@ -63,9 +63,9 @@ internal sealed class ChangeStream(
             }
 
             endsTransaction = statement.Kind is StatementKind.Commit or StatementKind.Rollback or StatementKind.CommitXa or StatementKind.RollbackXa
-                || !_open!.HasBegun;
+                || !_transaction!.HasBegun;
         }
-        else if (RowsEvent.OperationOf(logEvent.Type) is not null)
+        else if (RowsEvent.FindOperation(logEvent.Type) is not null)
         {
             await foreach (var record in ReadRowsAsync(new RowsEvent(logEvent), cancellation))
             {
@@ -74,44 +74,44 @@ internal sealed class ChangeStream(
         }
         else
         {
-            await TrackAsync(logEvent, cancellation);
+            await HandleMetadataEventAsync(logEvent, cancellation);
         }
 
         if (endsTransaction)
         {
-            if (_open?.Gtid is { } gtid)
+            if (_transaction?.Gtid is { } gtid)
             {
                 _gtids = _gtids?.With(gtid);
             }
 
             var next = new Position(logEvent.End, _gtids?.ToString(), state.Identity) { Time = logEvent.Time, FileCreated = _fileCreated };
-            if (settings.HasTransactions && _open?.Records.End(next.ToOffset()) is { } end)
+            if (settings.HasTransactions && _transaction?.Records.End(next.ToOffset()) is { } end)
             {
                 yield return end;
             }
 
-            _open = null;
+            _transaction = null;
             Position = next;
-            _rest = next;
+            _idlePosition = next;
         }
 
-        if (_open is null)
+        if (_transaction is null)
         {
             added.Watermarks.Advance(logEvent.End, Position, endsTransaction);
         }
     }
 
-    private async ValueTask TrackAsync(LogEvent logEvent, CancellationToken cancellation)
+    private async ValueTask HandleMetadataEventAsync(LogEvent logEvent, CancellationToken cancellation)
     {
         switch (logEvent.Type)
         {
             case var _ when logEvent.IsGtid:
-                Open(logEvent);
+                BeginTransaction(logEvent);
                 break;
             case EventType.TableMap:
                 var map = new ByteReader(logEvent.Body);
-                var id = map.Little(6);
-                _ = map.Take(2); // Flags.
+                var id = map.ReadLittleEndian(6);
+                _ = map.ReadBytes(2); // Flags.
                 _tables[id] = await history.FindAsync(map, logEvent.End, cancellation);
                 break;
             case EventType.FormatDescription:
@@ -137,27 +137,27 @@ internal sealed class ChangeStream(
 
         _fileStart = fileStart;
         _fileCreated = logEvent.Time;
-        if (_open is null && logEvent.End.File != Position.Point.File)
+        if (_transaction is null && logEvent.End.File != Position.Point.File)
         {
             // Follow the files while nothing is written, so that the server may remove the old ones.
             Position = Position with { Point = logEvent.End, LogOf = state.Identity, FileCreated = _fileCreated };
-            _rest = Position;
+            _idlePosition = Position;
         }
     }
 
-    private LoggedTransaction Open(LogEvent first)
+    private LoggedTransaction BeginTransaction(LogEvent first)
     {
-        _rest = null;
+        _idlePosition = null;
         _tables.Clear();
-        _open = new LoggedTransaction(first, _resume, settings, envelope);
-        return _open;
+        _transaction = new LoggedTransaction(first, _resumePosition, settings, envelope);
+        return _transaction;
     }
 
     private async IAsyncEnumerable<SourceRecord> ReadStatementAsync(
         LogEvent logEvent, Statement statement, [EnumeratorCancellation] CancellationToken cancellation)
     {
         // An offset that Debezium has stored may point past the transaction's GTID event.
-        var transaction = _open ?? Open(logEvent);
+        var transaction = _transaction ?? BeginTransaction(logEvent);
         transaction.Track(statement, logEvent.End);
         if (statement.Kind is StatementKind.Definition or StatementKind.Other)
         {
@@ -182,10 +182,10 @@ internal sealed class ChangeStream(
         if (FindTruncatedTable(statement) is { } name)
         {
             var table = await history.CaptureAsync(name, cancellation);
-            transaction.Count(name);
+            transaction.CountRow(name);
             added.Snapshot.Apply(table, null, null);
-            var records = transaction.Records.Truncate(table, SourceOf(logEvent, table, 0), Position.ToOffset());
-            foreach (var record in Deliver(records))
+            var records = transaction.Records.Truncate(table, CreateSourceField(logEvent, table, 0), Position.ToOffset());
+            foreach (var record in DeliverChange(records))
             {
                 yield return record;
             }
@@ -208,8 +208,8 @@ internal sealed class ChangeStream(
             return null;
         }
 
-        var name = state.NameOf(statement.Tables[0]);
-        return settings.Has(name) ? name : null;
+        var name = state.NormalizeName(statement.Tables[0]);
+        return settings.IsCaptured(name) ? name : null;
     }
 
     private async Task CheckLoggedStatementAsync(Statement statement, BinlogPosition end, CancellationToken cancellation)
@@ -229,7 +229,7 @@ internal sealed class ChangeStream(
 
     private async IAsyncEnumerable<SourceRecord> ReadRowsAsync(RowsEvent rows, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        if (_open is not { } transaction || !_tables.TryGetValue(rows.TableId, out var table))
+        if (_transaction is not { } transaction || !_tables.TryGetValue(rows.TableId, out var table))
         {
             throw new MissedChangesException($"the offset is in the middle of a transaction: the rows before {rows.Event.End} have no table");
         }
@@ -239,12 +239,12 @@ internal sealed class ChangeStream(
             yield break;
         }
 
-        var reader = rows.Open(table);
+        var reader = rows.OpenRows(table);
         for (var row = 0; !reader.IsAtEnd; row++)
         {
             var values = await table.ReadAsync(reader, cancellation);
             var after = rows.Operation == "u" ? await table.ReadAsync(reader, cancellation) : values;
-            transaction.Count(table.Name);
+            transaction.CountRow(table.Name);
             if (settings.Skips(rows.Operation))
             {
                 continue;
@@ -258,7 +258,7 @@ internal sealed class ChangeStream(
             }
 
             added.Watermarks.TrackChange(table.Captured, after, transaction.IsMariaDbXaCommit);
-            var source = SourceOf(rows.Event, table.Captured, row);
+            var source = CreateSourceField(rows.Event, table.Captured, row);
             var offset = Position.ToOffset();
             var records = rows.Operation switch
             {
@@ -266,7 +266,7 @@ internal sealed class ChangeStream(
                 "u" => transaction.Records.Update(table.Captured, values, values, after, source, offset),
                 _ => transaction.Records.Delete(table.Captured, values, source, offset),
             };
-            foreach (var record in Deliver(records))
+            foreach (var record in DeliverChange(records))
             {
                 yield return record;
             }
@@ -274,15 +274,15 @@ internal sealed class ChangeStream(
     }
 
     /// <summary>Only the last record of a change carries the new offset, so a restart never skips the rest of a change.</summary>
-    private IEnumerable<SourceRecord> Deliver(IReadOnlyList<SourceRecord> records)
+    private IEnumerable<SourceRecord> DeliverChange(IReadOnlyList<SourceRecord> records)
     {
         // The records of a repeated row are made and dropped, so that the later ones have their right places in the transaction.
-        if (_open!.IsRepeated)
+        if (_transaction!.IsRepeated)
         {
             yield break;
         }
 
-        var next = Position with { Transaction = _open.Id, Rows = _open.Rows, Time = _open.TimeUs / 1_000_000 };
+        var next = Position with { Transaction = _transaction.Id, Rows = _transaction.Rows, Time = _transaction.TimeUs / 1_000_000 };
         for (var i = 0; i < records.Count; i++)
         {
             IsWithinChange = i < records.Count - 1;
@@ -292,11 +292,11 @@ internal sealed class ChangeStream(
         Position = next;
     }
 
-    private Struct SourceOf(LogEvent logEvent, CapturedTable table, int row)
+    private Struct CreateSourceField(LogEvent logEvent, CapturedTable table, int row)
     {
         var start = logEvent.End with { Position = logEvent.Start };
         var origin = new Origin(
-            Snapshot: "false", start, _open!.TimeUs, logEvent.ServerId, _open.Gtid, row, _open.Thread);
+            Snapshot: "false", start, _transaction!.TimeUs, logEvent.ServerId, _transaction.Gtid, row, _transaction.Thread);
         return origin.ToSource(envelope, settings, table);
     }
 }

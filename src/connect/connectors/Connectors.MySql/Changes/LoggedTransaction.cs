@@ -9,9 +9,9 @@ internal sealed class LoggedTransaction
     private const int CommitTimeBytes = 7;
     private const long CommitTimeMask = (1L << 55) - 1;
 
-    private readonly ImmutableDictionary<string, long> _known;
+    private readonly ImmutableDictionary<string, long> _deliveredRowCounts;
     private readonly Dictionary<string, long> _savepoints = new(StringComparer.OrdinalIgnoreCase);
-    private long _count;
+    private long _rowCount;
 
     /// <param name="first">The event with its GTID, or its first statement.</param>
     /// <param name="resume">Tells which rows an earlier run has read.</param>
@@ -21,8 +21,8 @@ internal sealed class LoggedTransaction
         TimeUs = first.Time * 1_000_000;
         if (first.Type == EventType.MariaDbGtid)
         {
-            var sequence = body.Little(8);
-            var domain = body.Little(4);
+            var sequence = body.ReadLittleEndian(8);
+            var domain = body.ReadLittleEndian(4);
             Gtid = $"{domain}-{first.ServerId}-{sequence}";
             IsMariaDbXaCommit = first.HasMariaDbFlag(MariaDbGtidFlags.CompletedXa);
             HasBegun = !first.HasMariaDbFlag(MariaDbGtidFlags.Standalone) || IsMariaDbXaCommit;
@@ -35,20 +35,20 @@ internal sealed class LoggedTransaction
             //  8     transaction number
             // 17     logical clock
             //  7     commit time in the low 55 bits (since MySQL 8)
-            _ = body.Byte();
-            var server = new Guid(body.Take(16).Span, bigEndian: true);
-            var number = body.Little(8);
+            _ = body.ReadByte();
+            var server = new Guid(body.ReadBytes(16).Span, bigEndian: true);
+            var number = body.ReadLittleEndian(8);
             Gtid = first.Type == EventType.Gtid ? $"{server}:{number}" : null;
             if (body.Rest.Length >= LogicalClockBytes + CommitTimeBytes)
             {
-                TimeUs = new ByteReader(body.Rest[LogicalClockBytes..]).Little(CommitTimeBytes) & CommitTimeMask;
+                TimeUs = new ByteReader(body.Rest[LogicalClockBytes..]).ReadLittleEndian(CommitTimeBytes) & CommitTimeMask;
             }
         }
 
         Id = Gtid ?? $"file={first.End.File},pos={first.Start}";
         Records = new TransactionRecords(settings, envelope, Id, TimeUs);
-        _known = Id == resume.Transaction ? resume.Rows : [];
-        Rows = _known;
+        _deliveredRowCounts = Id == resume.Transaction ? resume.Rows : [];
+        Rows = _deliveredRowCounts;
     }
 
     public string Id { get; }
@@ -72,15 +72,15 @@ internal sealed class LoggedTransaction
     /// <summary>Whether an earlier run has delivered the row that was counted last.</summary>
     public bool IsRepeated { get; private set; }
 
-    private Dictionary<TableName, long> Seen { get; } = [];
+    private Dictionary<TableName, long> RowCountsByTable { get; } = [];
 
-    public void Count(TableName table)
+    public void CountRow(TableName table)
     {
         var name = table.ToString();
-        var count = Seen.GetValueOrDefault(table) + 1;
-        Seen[table] = count;
-        _count++;
-        IsRepeated = count <= _known.GetValueOrDefault(name);
+        var count = RowCountsByTable.GetValueOrDefault(table) + 1;
+        RowCountsByTable[table] = count;
+        _rowCount++;
+        IsRepeated = count <= _deliveredRowCounts.GetValueOrDefault(name);
         if (!IsRepeated)
         {
             Rows = Rows.SetItem(name, count);
@@ -100,10 +100,10 @@ internal sealed class LoggedTransaction
                 HasBegun = true;
                 break;
             case StatementKind.Savepoint:
-                _savepoints[statement.LastName] = _count;
+                _savepoints[statement.LastName] = _rowCount;
                 break;
-            case StatementKind.Rollback when _count > 0:
-            case StatementKind.RollbackToSavepoint when _count > _savepoints.GetValueOrDefault(statement.LastName):
+            case StatementKind.Rollback when _rowCount > 0:
+            case StatementKind.RollbackToSavepoint when _rowCount > _savepoints.GetValueOrDefault(statement.LastName):
                 throw new MissedChangesException($"a rollback before {end} takes back rows that the log has, and that were delivered");
         }
     }

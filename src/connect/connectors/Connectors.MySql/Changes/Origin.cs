@@ -6,7 +6,7 @@ namespace Milena.Connectors.MySql;
 internal sealed record Origin(
     string Snapshot, BinlogPosition Point, long TimeUs, long ServerId = 0, string? Gtid = null, int Row = 0, long? Thread = null)
 {
-    public static Schema SchemaOf(string connector) => Envelope.SourceSchemaOf(
+    public static Schema CreateSchema(string connector) => Envelope.SourceSchemaOf(
         connector,
         new Field("table", Schema.String.Optional()),
         new Field("server_id", Schema.Int64),

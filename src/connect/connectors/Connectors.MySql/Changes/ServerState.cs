@@ -5,7 +5,7 @@ namespace Milena.Connectors.MySql;
 /// <summary>Whether the server is MySQL or MariaDB, and how it writes its binary log.</summary>
 internal sealed class ServerState
 {
-    private static readonly (string, string)[] Needed =
+    private static readonly (string, string)[] RequiredVariables =
         [("log_bin", "ON"), ("binlog_format", "ROW"), ("binlog_row_image", "FULL"), ("binlog_row_value_options", "")];
 
     private readonly Dictionary<string, string> _variables;
@@ -19,14 +19,14 @@ internal sealed class ServerState
 
     public bool IsMariaDb => _variables["version"].Contains("MariaDB", StringComparison.OrdinalIgnoreCase);
 
-    public bool HasLog => Has("log_bin", "ON");
+    public bool HasLog => HasVariable("log_bin", "ON");
 
-    public bool HasGtids => IsMariaDb || Has("gtid_mode", "ON");
+    public bool HasGtids => IsMariaDb || HasVariable("gtid_mode", "ON");
 
-    public bool LogsColumns => Has("binlog_row_metadata", "FULL");
+    public bool LogsColumns => HasVariable("binlog_row_metadata", "FULL");
 
     /// <summary>MySQL logs what foreign keys change since 9.6, unless it leaves them to InnoDB.</summary>
-    public bool LogsCascades => Has("innodb_native_foreign_keys", "OFF");
+    public bool LogsCascades => HasVariable("innodb_native_foreign_keys", "OFF");
 
     /// <summary>Names the server, because a place in a file means nothing on another.</summary>
     public string Identity => _variables.GetValueOrDefault("server_uuid") ?? _variables["server_id"];
@@ -44,7 +44,7 @@ internal sealed class ServerState
     /// <exception cref="ConnectException">The log would lack changes of these tables.</exception>
     public async Task CheckAsync(Session session, IEnumerable<TableName> tables, CancellationToken cancellation)
     {
-        foreach (var (name, needed) in Needed)
+        foreach (var (name, needed) in RequiredVariables)
         {
             if (_variables.GetValueOrDefault(name, needed) != needed)
             {
@@ -52,12 +52,12 @@ internal sealed class ServerState
             }
         }
 
-        if (!Has("log_slave_updates", "ON") && !Has("log_replica_updates", "ON") && await IsReplicaAsync(session, cancellation))
+        if (!HasVariable("log_slave_updates", "ON") && !HasVariable("log_replica_updates", "ON") && await IsReplicaAsync(session, cancellation))
         {
             throw new ConnectException("The server is a replica that does not log the changes of its primary. It needs log_slave_updates=ON.");
         }
 
-        var status = await FindStatusAsync(session, cancellation);
+        var status = await QueryBinlogStatusAsync(session, cancellation);
         var included = status[2]?.Split(',', StringSplitOptions.RemoveEmptyEntries) ?? [];
         var ignored = status[3]?.Split(',') ?? [];
         foreach (var database in tables.Select(table => table.Database))
@@ -72,9 +72,9 @@ internal sealed class ServerState
     }
 
     /// <summary>A table's name as events with rows have it. Where the server ignores case, a statement may spell it otherwise.</summary>
-    public TableName NameOf(TableName written)
+    public TableName NormalizeName(TableName written)
     {
-        if (!Has("lower_case_table_names", "1"))
+        if (!HasVariable("lower_case_table_names", "1"))
         {
             return written;
         }
@@ -85,9 +85,9 @@ internal sealed class ServerState
     /// <summary>The end of the log.</summary>
     public async Task<Position> FindEndAsync(Session session, CancellationToken cancellation)
     {
-        var status = await FindStatusAsync(session, cancellation);
+        var status = await QueryBinlogStatusAsync(session, cancellation);
         var gtids = !IsMariaDb && HasGtids ? GtidSet.Parse(status[4] ?? "", isMariaDb: false).ToString() : null;
-        return new Position(PointOf(status[0], status[1]), gtids, Identity);
+        return new Position(ParseBinlogPosition(status[0], status[1]), gtids, Identity);
     }
 
     /// <summary>The place in MariaDB's log that belongs to the session's consistent snapshot.</summary>
@@ -95,7 +95,7 @@ internal sealed class ServerState
     {
         var status = (await session.QueryAsync("SHOW STATUS LIKE 'binlog_snapshot_%'", cancellation))
             .ToDictionary(row => row[0]!, row => row[1], StringComparer.OrdinalIgnoreCase);
-        return new Position(PointOf(status["binlog_snapshot_file"], status["binlog_snapshot_position"]), null, Identity);
+        return new Position(ParseBinlogPosition(status["binlog_snapshot_file"], status["binlog_snapshot_position"]), null, Identity);
     }
 
     /// <summary>Adds the GTIDs to a file position, which only MariaDB can do. It reads the file up to there.</summary>
@@ -106,7 +106,7 @@ internal sealed class ServerState
             return position;
         }
 
-        var query = $"SELECT BINLOG_GTID_POS({Session.Literal(position.Point.File)}, {position.Point.Position})";
+        var query = $"SELECT BINLOG_GTID_POS({Session.FormatLiteral(position.Point.File)}, {position.Point.Position})";
         return position with { Gtids = await QueryScalarAsync(session, query, cancellation) };
     }
 
@@ -117,7 +117,7 @@ internal sealed class ServerState
         if (IsMariaDb)
         {
             var oldestFile = await QueryScalarAsync(session, "SHOW BINARY LOGS", cancellation);
-            query = $"SELECT BINLOG_GTID_POS({Session.Literal(oldestFile!)}, 4)";
+            query = $"SELECT BINLOG_GTID_POS({Session.FormatLiteral(oldestFile!)}, 4)";
         }
 
         var purged = await QueryScalarAsync(session, query, cancellation) ?? "";
@@ -153,12 +153,12 @@ internal sealed class ServerState
         return rows[0][0];
     }
 
-    private static BinlogPosition PointOf(string? file, string? position) => new(file!, long.Parse(position!, CultureInfo.InvariantCulture));
+    private static BinlogPosition ParseBinlogPosition(string? file, string? position) => new(file!, long.Parse(position!, CultureInfo.InvariantCulture));
 
-    private bool Has(string name, string value) => _variables.GetValueOrDefault(name) == value;
+    private bool HasVariable(string name, string value) => _variables.GetValueOrDefault(name) == value;
 
     /// <returns>The columns File, Position, Binlog_Do_DB, Binlog_Ignore_DB and, on MySQL, Executed_Gtid_Set.</returns>
-    private async Task<string?[]> FindStatusAsync(Session session, CancellationToken cancellation)
+    private async Task<string?[]> QueryBinlogStatusAsync(Session session, CancellationToken cancellation)
     {
         var query = !IsMariaDb && _version >= new Version(8, 2) ? "SHOW BINARY LOG STATUS" : "SHOW MASTER STATUS";
         var rows = await session.QueryAsync(query, cancellation);

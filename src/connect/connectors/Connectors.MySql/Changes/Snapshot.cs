@@ -11,11 +11,11 @@ internal sealed class Snapshot(
 
     private readonly TableCatalog _catalog = new(session, settings, state.IsMariaDb);
 
-    /// <summary>The statements that have changed tables since the snapshot began, up to <see cref="_scanned"/>.</summary>
-    private readonly List<(BinlogPosition End, Statement Statement)> _since = [];
+    /// <summary>The statements that have changed tables since the snapshot began, up to <see cref="_scannedUpTo"/>.</summary>
+    private readonly List<(BinlogPosition End, Statement Statement)> _ddlSinceStart = [];
 
     /// <summary>Null if no changes follow, because then the user needs no right to read the log.</summary>
-    private BinlogPosition? _scanned;
+    private BinlogPosition? _scannedUpTo;
 
     /// <summary>Starts the transaction in which the rows are read.</summary>
     /// <param name="hasChanges">Whether changes follow. Otherwise no place in the log is needed, and nothing is locked.</param>
@@ -31,7 +31,7 @@ internal sealed class Snapshot(
         if (state.IsMariaDb)
         {
             var snapshotPosition = await BeginWithoutXaAsync(cancellation);
-            _scanned = snapshotPosition.Point;
+            _scannedUpTo = snapshotPosition.Point;
             return snapshotPosition;
         }
 
@@ -40,7 +40,7 @@ internal sealed class Snapshot(
         await using var lockSession = await server.OpenAsync(cancellation);
         if (settings.Locks)
         {
-            await LockAsync(lockSession, cancellation);
+            await LockTablesAsync(lockSession, cancellation);
         }
         else if (!state.HasGtids)
         {
@@ -49,7 +49,7 @@ internal sealed class Snapshot(
 
         var position = await state.FindEndAsync(lockSession, cancellation);
         await session.QueryAsync(TableRows.Begin, cancellation);
-        _scanned = position.Point;
+        _scannedUpTo = position.Point;
         return position;
     }
 
@@ -119,24 +119,24 @@ internal sealed class Snapshot(
     /// </summary>
     private async Task CheckNotRenamedAsync(TableName name, CancellationToken cancellation)
     {
-        if (_scanned is { } from)
+        if (_scannedUpTo is { } from)
         {
             var end = await state.FindEndAsync(session, cancellation);
-            _scanned = await LogReader.ScanAsync(server, from, end.Point, StatementKind.Definition, _since, cancellation);
-            if (_since.Exists(entry => entry.Statement.Renames && entry.Statement.Touches(name)))
+            _scannedUpTo = await LogReader.ScanAsync(server, from, end.Point, StatementKind.Definition, _ddlSinceStart, cancellation);
+            if (_ddlSinceStart.Exists(entry => entry.Statement.Renames && entry.Statement.Touches(name)))
             {
                 throw new RetriableException($"{name} was renamed or swapped during the snapshot. All rows are read again.");
             }
 
             // MySQL's catalog shows the columns as of the snapshot, but a query takes their names as they are now.
-            if (!state.IsMariaDb && _since.Exists(entry => entry.Statement.ReplacesColumns && entry.Statement.Touches(name)))
+            if (!state.IsMariaDb && _ddlSinceStart.Exists(entry => entry.Statement.ReplacesColumns && entry.Statement.Touches(name)))
             {
                 throw new RetriableException($"{name} was altered during the snapshot. All rows are read again.");
             }
         }
     }
 
-    private async Task LockAsync(Session lockSession, CancellationToken cancellation)
+    private async Task LockTablesAsync(Session lockSession, CancellationToken cancellation)
     {
         var tables = await _catalog.ListAsync(cancellation);
         await lockSession.QueryAsync($"SET lock_wait_timeout = {settings.LockSeconds}", cancellation);

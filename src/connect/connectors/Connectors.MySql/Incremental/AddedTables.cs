@@ -46,7 +46,7 @@ internal sealed class AddedTables : IAsyncDisposable
     public async Task<bool> TrackAsync(Statement definition, IReadOnlyCollection<TableName> known, CancellationToken cancellation)
     {
         Watermarks.OnDefinition(definition);
-        var names = definition.Tables.Select(_state.NameOf).Where(_settings.Has).ToList();
+        var names = definition.Tables.Select(_state.NormalizeName).Where(_settings.IsCaptured).ToList();
         var changesTableList = definition.Creates || definition.Renames || definition.Drops;
         if (!_settings.HasIncrementalSnapshots || !changesTableList)
         {
@@ -73,7 +73,7 @@ internal sealed class AddedTables : IAsyncDisposable
             {
                 // All its rows will be in the log. The wait makes sure that the next listing has the table.
                 await _catalog.WaitForAsync(name, cancellation);
-                _progress.Include(ChunkSource.Named(name));
+                _progress.Include(ChunkSource.ToListedTable(name));
             }
         }
 

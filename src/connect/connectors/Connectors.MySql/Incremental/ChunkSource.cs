@@ -12,7 +12,7 @@ internal sealed class ChunkSource(
     private const string UnknownKey = "?";
 
     /// <summary>Locks time out quickly, because streaming pauses while a chunk is read. The SQL mode allows invalid dates in keys.</summary>
-    private const string Setup = "SET lock_wait_timeout = 1, innodb_lock_wait_timeout = 1, sql_mode = 'ALLOW_INVALID_DATES'";
+    private const string SessionSetupSql = "SET lock_wait_timeout = 1, innodb_lock_wait_timeout = 1, sql_mode = 'ALLOW_INVALID_DATES'";
 
     /// <summary>Each DDL statement cancels the running listing. The delay keeps a series of them from opening a connection each.</summary>
     private static readonly TimeSpan ListDelay = TimeSpan.FromMilliseconds(100);
@@ -26,7 +26,7 @@ internal sealed class ChunkSource(
     /// <summary>The binary log announces new tables. Periodic listing finds the tables that a new privilege makes visible.</summary>
     public TimeSpan ListInterval => TimeSpan.FromSeconds(30);
 
-    public static ListedTable Named(TableName name) => new(name.Database, name.Name, Id: "");
+    public static ListedTable ToListedTable(TableName name) => new(name.Database, name.Name, Id: "");
 
     /// <remarks>Waits until streaming reaches the listing's log position, so that the CREATE of each listed table has been seen.</remarks>
     public async Task<IReadOnlyList<ListedTable>> ListAsync(CancellationToken cancellation)
@@ -48,13 +48,13 @@ internal sealed class ChunkSource(
     public async Task<(List<ListedTable> Tables, BinlogPosition End)> ListNowAsync(CancellationToken cancellation)
     {
         await using var session = await server.OpenAsync(cancellation);
-        await session.QueryAsync(Setup, cancellation);
+        await session.QueryAsync(SessionSetupSql, cancellation);
         var catalog = new TableCatalog(session, settings, state.IsMariaDb);
         var tables = new List<ListedTable>();
         foreach (var name in await catalog.ListAsync(cancellation))
         {
-            var isPending = progress.Current?.Has(Named(name)) == false && settings.HasRows(name.Database, name.Name);
-            var table = isPending ? await DescribeAsync(catalog, name, cancellation) : Named(name);
+            var isPending = progress.Current?.Has(ToListedTable(name)) == false && settings.HasRows(name.Database, name.Name);
+            var table = isPending ? await DescribeAsync(catalog, name, cancellation) : ToListedTable(name);
             tables.Add(table);
         }
 
@@ -67,7 +67,7 @@ internal sealed class ChunkSource(
         try
         {
             var table = await catalog.DescribeAsync(name, cancellation);
-            _keyOrders[name] = table is null ? UnknownKey : OrderOf(name, table)?.ToString();
+            _keyOrders[name] = table is null ? UnknownKey : FindKeyOrder(name, table)?.ToString();
         }
         catch (ServerException e) when (e.Code == ServerException.LockTimeout)
         {
@@ -75,7 +75,7 @@ internal sealed class ChunkSource(
             _keyOrders.TryAdd(name, UnknownKey);
         }
 
-        return Named(name) with { KeyOrder = _keyOrders[name] };
+        return ToListedTable(name) with { KeyOrder = _keyOrders[name] };
     }
 
     public async IAsyncEnumerable<SnapshotRow> ReadAsync(ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
@@ -83,8 +83,8 @@ internal sealed class ChunkSource(
         var isComplete = false;
         try
         {
-            await using var rows = QueryAsync(query, cancellation).GetAsyncEnumerator(cancellation);
-            while (await MoveAsync(rows))
+            await using var rows = QueryChunkAsync(query, cancellation).GetAsyncEnumerator(cancellation);
+            while (await MoveNextOrDelayAsync(rows))
             {
                 yield return rows.Current;
             }
@@ -103,7 +103,7 @@ internal sealed class ChunkSource(
 
     public async Task<Func<bool>> FindHighWatermarkAsync(CancellationToken cancellation)
     {
-        var end = await state.FindEndAsync(await OpenAsync(cancellation), cancellation);
+        var end = await state.FindEndAsync(await GetOrOpenSessionAsync(cancellation), cancellation);
         return () => watermarks.HasReached(end.Point);
     }
 
@@ -120,26 +120,26 @@ internal sealed class ChunkSource(
         }
     }
 
-    private async Task<Session> OpenAsync(CancellationToken cancellation)
+    private async Task<Session> GetOrOpenSessionAsync(CancellationToken cancellation)
     {
         if (_session is null)
         {
             _session = await server.OpenAsync(cancellation);
-            await _session.QueryAsync(Setup, cancellation);
+            await _session.QueryAsync(SessionSetupSql, cancellation);
             await TableRows.PrepareAsync(_session, state, cancellation);
         }
 
         return _session;
     }
 
-    private async IAsyncEnumerable<SnapshotRow> QueryAsync(ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<SnapshotRow> QueryChunkAsync(ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var session = await OpenAsync(cancellation);
+        var session = await GetOrOpenSessionAsync(cancellation);
         var name = new TableName(query.Table.Schema, query.Table.Name);
         await watermarks.BeginAsync(session, name, cancellation);
         var definition = await new TableCatalog(session, settings, state.IsMariaDb).DescribeAsync(name, cancellation)
             ?? throw new SnapshotDelayedException("the user lacks the privilege SELECT on the table, or it was dropped") { NeedsUser = true };
-        var order = OrderOf(name, definition);
+        var order = FindKeyOrder(name, definition);
         if (order?.ToString() != query.Table.KeyOrder)
         {
             throw new SnapshotDelayedException("the table's key has changed");
@@ -152,7 +152,7 @@ internal sealed class ChunkSource(
         }
 
         var table = types.Capture(name, definition, settings.SourceSchema);
-        await foreach (var row in TableRows.ReadAsync(session, table, definition.Columns, order?.ClausesOf(query) ?? "", cancellation))
+        await foreach (var row in TableRows.ReadAsync(session, table, definition.Columns, order?.BuildClauses(query) ?? "", cancellation))
         {
             yield return row;
         }
@@ -160,9 +160,9 @@ internal sealed class ChunkSource(
         await session.QueryAsync("COMMIT", cancellation);
     }
 
-    private KeyOrder? OrderOf(TableName name, TableDefinition table) => _hasLossyKey.ContainsKey(name) ? null : KeyOrder.Of(table);
+    private KeyOrder? FindKeyOrder(TableName name, TableDefinition table) => _hasLossyKey.ContainsKey(name) ? null : KeyOrder.ForTable(table);
 
-    private static async ValueTask<bool> MoveAsync(IAsyncEnumerator<SnapshotRow> rows)
+    private static async ValueTask<bool> MoveNextOrDelayAsync(IAsyncEnumerator<SnapshotRow> rows)
     {
         try
         {

@@ -8,7 +8,7 @@ internal sealed class KeyOrder
     private KeyOrder(List<Column> columns) => _columns = columns;
 
     /// <returns>Null if the table has no key whose index gives the order, or whose values can be written back exactly.</returns>
-    public static KeyOrder? Of(TableDefinition table)
+    public static KeyOrder? ForTable(TableDefinition table)
     {
         var columns = table.Key.Select(index => table.Columns[index]).ToList();
         var canPage = columns.Count > 0 && table.IsKeyOrdered && columns.TrueForAll(CanPage);
@@ -16,29 +16,29 @@ internal sealed class KeyOrder
     }
 
     /// <exception cref="ConnectException">A user has changed the key in the offset.</exception>
-    public string ClausesOf(ChunkQuery query)
+    public string BuildClauses(ChunkQuery query)
     {
-        if (query.After is { } stored && !Fits(stored))
+        if (query.After is { } stored && !IsValidKey(stored))
         {
             throw new ConnectException($"The offset's last key of {query.Table} does not fit the table's key.");
         }
 
-        var after = query.After is null ? "TRUE" : Compare(query.After, 0, ">", ">");
-        var upTo = query.UpTo is null ? "TRUE" : Compare(query.UpTo, 0, "<", "<=");
+        var after = query.After is null ? "TRUE" : BuildKeyComparison(query.After, 0, ">", ">");
+        var upTo = query.UpTo is null ? "TRUE" : BuildKeyComparison(query.UpTo, 0, "<", "<=");
         var direction = query.IsDescending ? " DESC" : "";
         var order = _columns.Select(column => Session.Quote(column.Name) + direction);
         return $"WHERE {after} AND {upTo} ORDER BY {string.Join(", ", order)} LIMIT {query.MaxRows}";
     }
 
     /// <returns>Null if the values do not fit the key, because the table was altered since.</returns>
-    public string? ConditionOf(string?[] key)
+    public string? BuildEqualityCondition(string?[] key)
     {
-        if (!Fits(key))
+        if (!IsValidKey(key))
         {
             return null;
         }
 
-        return string.Join(" AND ", _columns.Select((_, index) => Term(key, index, "=")));
+        return string.Join(" AND ", _columns.Select((_, index) => BuildColumnComparison(key, index, "=")));
     }
 
     /// <summary>
@@ -73,23 +73,23 @@ internal sealed class KeyOrder
     };
 
     /// <summary>Compares column by column, because the servers use no index range for a row comparison.</summary>
-    private string Compare(string?[] key, int index, string strictOperator, string lastOperator)
+    private string BuildKeyComparison(string?[] key, int index, string strictOperator, string lastOperator)
     {
         if (index == _columns.Count - 1)
         {
-            return Term(key, index, lastOperator);
+            return BuildColumnComparison(key, index, lastOperator);
         }
 
-        var laterColumns = Compare(key, index + 1, strictOperator, lastOperator);
-        return $"({Term(key, index, strictOperator)} OR ({Term(key, index, "=")} AND {laterColumns}))";
+        var laterColumns = BuildKeyComparison(key, index + 1, strictOperator, lastOperator);
+        return $"({BuildColumnComparison(key, index, strictOperator)} OR ({BuildColumnComparison(key, index, "=")} AND {laterColumns}))";
     }
 
-    private string Term(string?[] key, int index, string comparison) =>
-        $"{Session.Quote(_columns[index].Name)} {comparison} {LiteralOf(_columns[index], key[index])}";
+    private string BuildColumnComparison(string?[] key, int index, string comparison) =>
+        $"{Session.Quote(_columns[index].Name)} {comparison} {FormatLiteral(_columns[index], key[index])}";
 
-    private bool Fits(string?[] key) => key.Length == _columns.Count && _columns.Zip(key, LiteralOf).All(literal => literal is not null);
+    private bool IsValidKey(string?[] key) => key.Length == _columns.Count && _columns.Zip(key, FormatLiteral).All(literal => literal is not null);
 
-    private static string? LiteralOf(Column column, string? value)
+    private static string? FormatLiteral(Column column, string? value)
     {
         if (value is null)
         {
@@ -108,6 +108,6 @@ internal sealed class KeyOrder
             return value.All(char.IsAsciiHexDigit) ? $"x'{value}'" : null;
         }
 
-        return Session.Literal(value);
+        return Session.FormatLiteral(value);
     }
 }

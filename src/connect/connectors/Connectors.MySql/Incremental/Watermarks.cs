@@ -101,7 +101,7 @@ internal sealed class Watermarks(ServerState state, MySqlSettings settings, Posi
         }
 
         var table = await new TableCatalog(session, settings, state.IsMariaDb).DescribeAsync(name, cancellation);
-        if (table is not null && KeyOrder.Of(table)?.ConditionOf(lastKey) is { } condition)
+        if (table is not null && KeyOrder.ForTable(table)?.BuildEqualityCondition(lastKey) is { } condition)
         {
             await session.QueryAsync($"SELECT 1 FROM {name.Quoted} WHERE {condition} LOCK IN SHARE MODE", cancellation);
         }

@@ -44,11 +44,11 @@ internal static class BinaryJson
         }
 
         var text = new StringBuilder();
-        Write(text, stored.Span[0], stored[1..], 0);
+        WriteValue(text, stored.Span[0], stored[1..], 0);
         return text.ToString();
     }
 
-    private static void Write(StringBuilder text, byte type, ReadOnlyMemory<byte> data, int depth)
+    private static void WriteValue(StringBuilder text, byte type, ReadOnlyMemory<byte> data, int depth)
     {
         var reader = new ByteReader(data);
         switch (type)
@@ -60,24 +60,24 @@ internal static class BinaryJson
                 WriteContainer(text, isObject: type == LargeObject, width: 4, data, depth);
                 break;
             case Literal:
-                text.Append(reader.Byte() switch { 0 => "null", 1 => "true", _ => "false" });
+                text.Append(reader.ReadByte() switch { 0 => "null", 1 => "true", _ => "false" });
                 break;
             case Int16 or Int32 or Int64:
-                text.Append(reader.Signed(GetIntegerSize(type)).ToString(CultureInfo.InvariantCulture));
+                text.Append(reader.ReadSigned(GetIntegerSize(type)).ToString(CultureInfo.InvariantCulture));
                 break;
             case UInt16 or UInt32 or UInt64:
-                text.Append((ulong)reader.Little(GetIntegerSize(type)));
+                text.Append((ulong)reader.ReadLittleEndian(GetIntegerSize(type)));
                 break;
             case Double:
-                text.Append(Number(BitConverter.Int64BitsToDouble(reader.Little(8))));
+                text.Append(FormatDouble(BitConverter.Int64BitsToDouble(reader.ReadLittleEndian(8))));
                 break;
             case String:
-                WriteString(text, reader.Text(Length(reader)));
+                WriteString(text, reader.ReadString(ReadVarint(reader)));
                 break;
             case Opaque:
-                var sqlType = reader.Byte();
-                var content = reader.Take(Length(reader));
-                text.Append(OfSqlType(sqlType, new ByteReader(content)));
+                var sqlType = reader.ReadByte();
+                var content = reader.ReadBytes(ReadVarint(reader));
+                text.Append(FormatOpaqueValue(sqlType, new ByteReader(content)));
                 break;
             default:
                 throw new InvalidDataException($"A JSON value has the type {type} at the depth {depth}.");
@@ -99,10 +99,10 @@ internal static class BinaryJson
         // count * (width + 2)  offset and length of each key (objects only)
         // count * (1 + width)  type and offset of each value; a small value replaces its offset
         var values = new ByteReader(data);
-        var count = values.Little(width);
-        _ = values.Little(width);
+        var count = values.ReadLittleEndian(width);
+        _ = values.ReadLittleEndian(width);
         var keyEntryBytes = isObject ? count * (width + 2) : 0;
-        var keys = new ByteReader(values.Take(keyEntryBytes));
+        var keys = new ByteReader(values.ReadBytes(keyEntryBytes));
         text.Append(isObject ? '{' : '[');
         for (var i = 0; i < count; i++)
         {
@@ -113,15 +113,15 @@ internal static class BinaryJson
 
             if (isObject)
             {
-                var key = new ByteReader(SliceFrom(keys.Little(width)));
-                var keyLength = keys.Little(2);
-                WriteString(text, key.Text(keyLength)).Append(": ");
+                var key = new ByteReader(SliceFrom(keys.ReadLittleEndian(width)));
+                var keyLength = keys.ReadLittleEndian(2);
+                WriteString(text, key.ReadString(keyLength)).Append(": ");
             }
 
-            var type = values.Byte();
+            var type = values.ReadByte();
             var isInline = type is Literal or Int16 or UInt16 || (width == 4 && type is Int32 or UInt32);
-            var value = isInline ? values.Take(width) : SliceFrom(values.Little(width));
-            Write(text, type, value, depth + 1);
+            var value = isInline ? values.ReadBytes(width) : SliceFrom(values.ReadLittleEndian(width));
+            WriteValue(text, type, value, depth + 1);
         }
 
         text.Append(isObject ? '}' : ']');
@@ -138,12 +138,12 @@ internal static class BinaryJson
     }
 
     /// <summary>Seven bits in each byte, the lowest first.</summary>
-    private static long Length(ByteReader reader)
+    private static long ReadVarint(ByteReader reader)
     {
         var length = 0L;
         for (var shift = 0; ; shift += 7)
         {
-            var value = reader.Byte();
+            var value = reader.ReadByte();
             length |= (value & 0x7FL) << shift;
             if (value < 0x80)
             {
@@ -153,7 +153,7 @@ internal static class BinaryJson
     }
 
     /// <summary>The shortest digits. The server uses an exponent below 1e-15, and for whole numbers from 1e15 on.</summary>
-    private static string Number(double value)
+    private static string FormatDouble(double value)
     {
         var parts = Math.Abs(value).ToString("R", CultureInfo.InvariantCulture).Split('E');
         var mantissa = parts[0];
@@ -185,13 +185,13 @@ internal static class BinaryJson
     }
 
     /// <summary>Formats a value that keeps its SQL type within JSON.</summary>
-    private static string OfSqlType(byte type, ByteReader reader) => type switch
+    private static string FormatOpaqueValue(byte type, ByteReader reader) => type switch
     {
-        SqlDecimal => StoredValues.Decimal(reader, reader.Byte(), reader.Byte()),
-        SqlDate => $"\"{StoredValues.DateAndTime(reader.Little(8), 0)[..10]}\"",
-        SqlTime => $"\"{StoredValues.Time(reader.Little(8), 6)}\"",
-        SqlTimestamp or SqlDateTime => $"\"{StoredValues.DateAndTime(reader.Little(8), 6)}\"",
-        SqlVarString => WriteString(new StringBuilder(), reader.Text(reader.Rest.Length)).ToString(),
+        SqlDecimal => StoredValues.ReadDecimal(reader, reader.ReadByte(), reader.ReadByte()),
+        SqlDate => $"\"{StoredValues.FormatDateTime(reader.ReadLittleEndian(8), 0)[..10]}\"",
+        SqlTime => $"\"{StoredValues.FormatTime(reader.ReadLittleEndian(8), 6)}\"",
+        SqlTimestamp or SqlDateTime => $"\"{StoredValues.FormatDateTime(reader.ReadLittleEndian(8), 6)}\"",
+        SqlVarString => WriteString(new StringBuilder(), reader.ReadString(reader.Rest.Length)).ToString(),
         _ => $"\"base64:type{type}:{FormatBase64Lines(reader.Rest.Span)}\"",
     };
 

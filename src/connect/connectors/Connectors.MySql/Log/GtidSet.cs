@@ -28,7 +28,7 @@ internal abstract class GtidSet
     /// <summary>Whether this has every transaction of another set of its kind.</summary>
     public abstract bool Covers(GtidSet other);
 
-    protected static long Number(string text) => long.Parse(text, NumberStyles.None, CultureInfo.InvariantCulture);
+    protected static long ParseNumber(string text) => long.Parse(text, NumberStyles.None, CultureInfo.InvariantCulture);
 }
 
 /// <summary>The last transaction of each replication domain, as DOMAIN-SERVER-SEQUENCE.</summary>
@@ -43,7 +43,7 @@ internal sealed class MariaDbGtids(ImmutableDictionary<long, (long Server, long 
             throw new FormatException();
         }
 
-        return new MariaDbGtids(_last.SetItem(Number(domain), (Number(server), Number(sequence))));
+        return new MariaDbGtids(_last.SetItem(ParseNumber(domain), (ParseNumber(server), ParseNumber(sequence))));
     }
 
     /// <summary>Compares only the domains. The server checks the transactions, but it would ignore a domain that it does not know.</summary>
@@ -62,7 +62,7 @@ internal sealed class MySqlGtids(ImmutableDictionary<Guid, (long First, long Las
     {
         var parts = gtid.Split(':');
         var server = Guid.Parse(parts[0]);
-        var added = parts.Skip(1).Select(part => part.Split('-')).Select(ends => (First: Number(ends[0]), Last: Number(ends[^1])));
+        var added = parts.Skip(1).Select(part => part.Split('-')).Select(ends => (First: ParseNumber(ends[0]), Last: ParseNumber(ends[^1])));
         var merged = new List<(long First, long Last)>();
         foreach (var range in _ranges.GetValueOrDefault(server, []).Concat(added).Order())
         {

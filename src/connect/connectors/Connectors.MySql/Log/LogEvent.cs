@@ -82,13 +82,13 @@ internal sealed record LogEvent(EventType Type, long Time, long ServerId, long S
         const int Zlib = 0x80;
 
         var reader = new ByteReader(data);
-        var header = isColumn && data.IsEmpty ? 0 : reader.Byte();
+        var header = isColumn && data.IsEmpty ? 0 : reader.ReadByte();
         if (isColumn && header == 0)
         {
             return reader.Rest;
         }
 
-        var length = reader.Big(header & LengthSizeMask);
+        var length = reader.ReadBigEndian(header & LengthSizeMask);
         if ((header & AlgorithmMask) != Zlib || length > Packets.MaxBytes)
         {
             throw new InvalidDataException($"Compressed data of the kind {header} with {length} bytes is not supported.");

@@ -20,7 +20,7 @@ internal static class LogReader
     private const int SizeOffset = 9;
     private const long FirstEventPosition = 4;
     private const int ChecksumBytes = 4;
-    private const int Ignorable = 0x80;
+    private const int IgnorableFlag = 0x80;
     private const byte Dump = 0x12;
     private const byte DumpByGtid = 0x1E;
     private const byte NonBlockingFlag = 1;
@@ -30,7 +30,7 @@ internal static class LogReader
     /// The server sends a heartbeat after five idle seconds. "NONE" says that checksums are understood, and that the first event, which comes before
     /// a file's description, has none. Capability 4 is MariaDB's GTIDs.
     /// </summary>
-    private const string Setup = "SET @master_heartbeat_period = 5000000000, @source_heartbeat_period = 5000000000, "
+    private const string SessionSetupSql = "SET @master_heartbeat_period = 5000000000, @source_heartbeat_period = 5000000000, "
         + "@master_binlog_checksum = 'NONE', @source_binlog_checksum = 'NONE', @mariadb_slave_capability = 4";
 
     private static readonly TimeSpan MaxSilence = TimeSpan.FromMinutes(1);
@@ -41,10 +41,10 @@ internal static class LogReader
         Server server, BinlogPosition from, GtidSet? gtids, uint serverId, [EnumeratorCancellation] CancellationToken cancellation)
     {
         await using var session = await server.OpenAsync(cancellation);
-        var setup = gtids is MariaDbGtids ? $"{Setup}, @slave_connect_state = '{gtids}'" : Setup;
+        var setup = gtids is MariaDbGtids ? $"{SessionSetupSql}, @slave_connect_state = '{gtids}'" : SessionSetupSql;
         await session.QueryAsync(setup, cancellation);
         var start = gtids is null ? from : new BinlogPosition("", FirstEventPosition);
-        await session.Packets.SendCommandAsync(CommandOf(start, gtids as MySqlGtids, serverId), cancellation);
+        await session.Packets.SendCommandAsync(BuildDumpCommand(start, gtids as MySqlGtids, serverId), cancellation);
         using var silence = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var point = from;
         var hasChecksums = false;
@@ -57,7 +57,7 @@ internal static class LogReader
             }
 
             var bytes = packet.AsMemory(1);
-            var logEvent = Parse(bytes, point);
+            var logEvent = ParseEvent(bytes, point);
             if (logEvent.Type == EventType.FormatDescription)
             {
                 hasChecksums = packet[^(ChecksumBytes + 1)] == 1;
@@ -78,8 +78,8 @@ internal static class LogReader
             if (logEvent.Type == EventType.Rotate)
             {
                 var body = new ByteReader(logEvent.Body);
-                var position = body.Little(8);
-                logEvent = logEvent with { End = new BinlogPosition(body.Terminated(), position) };
+                var position = body.ReadLittleEndian(8);
+                logEvent = logEvent with { End = new BinlogPosition(body.ReadNullTerminated(), position) };
             }
 
             if (logEvent.Type is not (EventType.Heartbeat or EventType.HeartbeatV2))
@@ -87,7 +87,7 @@ internal static class LogReader
                 point = logEvent.End;
             }
 
-            var events = logEvent.Type == EventType.TransactionPayload ? Unpack(logEvent) : [logEvent];
+            var events = logEvent.Type == EventType.TransactionPayload ? UnpackTransaction(logEvent) : [logEvent];
             foreach (var inner in events)
             {
                 yield return inner;
@@ -139,7 +139,7 @@ internal static class LogReader
         throw new RetriableException($"The server has stopped sending its log before {to}.");
     }
 
-    private static byte[] CommandOf(BinlogPosition from, MySqlGtids? gtids, uint serverId)
+    private static byte[] BuildDumpCommand(BinlogPosition from, MySqlGtids? gtids, uint serverId)
     {
         var id = BitConverter.GetBytes(serverId);
         var flags = serverId == 0 ? NonBlockingFlag : (byte)0;
@@ -180,16 +180,16 @@ internal static class LogReader
     }
 
     /// <param name="last">The end of the previous event. It is used for an event without an end position.</param>
-    private static LogEvent Parse(ReadOnlyMemory<byte> bytes, BinlogPosition last)
+    private static LogEvent ParseEvent(ReadOnlyMemory<byte> bytes, BinlogPosition last)
     {
         var reader = new ByteReader(bytes);
-        var time = reader.Little(4);
-        var type = (EventType)reader.Byte();
-        var serverId = reader.Little(4);
-        var size = reader.Little(4);
-        var end = reader.Little(4);
-        var flags = reader.Little(2);
-        var isIgnorable = (flags & Ignorable) != 0;
+        var time = reader.ReadLittleEndian(4);
+        var type = (EventType)reader.ReadByte();
+        var serverId = reader.ReadLittleEndian(4);
+        var size = reader.ReadLittleEndian(4);
+        var end = reader.ReadLittleEndian(4);
+        var flags = reader.ReadLittleEndian(2);
+        var isIgnorable = (flags & IgnorableFlag) != 0;
         if (end == 0)
         {
             return new LogEvent(type, time, serverId, last.Position, last, isIgnorable, reader.Rest);
@@ -199,17 +199,17 @@ internal static class LogReader
     }
 
     /// <summary>MySQL's compressed transaction: fields of type, length and value up to the type 0, and then the events.</summary>
-    private static IEnumerable<LogEvent> Unpack(LogEvent payload)
+    private static IEnumerable<LogEvent> UnpackTransaction(LogEvent payload)
     {
         const int Compression = 2, Zstandard = 0, None = 255;
         var reader = new ByteReader(payload.Body);
         var compression = (long)Zstandard;
-        for (var field = reader.Packed(); field != 0; field = reader.Packed())
+        for (var field = reader.ReadPackedInt(); field != 0; field = reader.ReadPackedInt())
         {
-            var value = new ByteReader(reader.Take(reader.Packed()));
+            var value = new ByteReader(reader.ReadBytes(reader.ReadPackedInt()));
             if (field == Compression)
             {
-                compression = value.Packed();
+                compression = value.ReadPackedInt();
             }
         }
 
@@ -231,7 +231,7 @@ internal static class LogReader
 
             var body = new byte[size - HeaderBytes];
             stream.ReadExactly(body);
-            yield return Parse(header, payload.End) with { Start = payload.Start, End = payload.End, Body = body };
+            yield return ParseEvent(header, payload.End) with { Start = payload.Start, End = payload.End, Body = body };
         }
     }
 }

@@ -5,12 +5,12 @@ internal sealed class RowsEvent(LogEvent logEvent)
 {
     public LogEvent Event => logEvent;
 
-    public string Operation { get; } = OperationOf(logEvent.Type)!;
+    public string Operation { get; } = FindOperation(logEvent.Type)!;
 
-    public long TableId { get; } = new ByteReader(logEvent.Body).Little(6);
+    public long TableId { get; } = new ByteReader(logEvent.Body).ReadLittleEndian(6);
 
     /// <returns>c, u or d; null for an event without rows.</returns>
-    public static string? OperationOf(EventType type) => type switch
+    public static string? FindOperation(EventType type) => type switch
     {
         EventType.WriteRows or EventType.WriteRowsV1 or EventType.CompressedWriteRows => "c",
         EventType.UpdateRows or EventType.UpdateRowsV1 or EventType.CompressedUpdateRows or EventType.PartialUpdateRows => "u",
@@ -21,7 +21,7 @@ internal sealed class RowsEvent(LogEvent logEvent)
     /// <summary>Reads and checks the event's header.</summary>
     /// <returns>A reader of the rows. An update has the old and the new row in turn.</returns>
     /// <exception cref="MissedChangesException">The rows are not whole.</exception>
-    public ByteReader Open(LoggedTable table)
+    public ByteReader OpenRows(LoggedTable table)
     {
         if (logEvent.Type == EventType.PartialUpdateRows)
         {
@@ -36,14 +36,14 @@ internal sealed class RowsEvent(LogEvent logEvent)
         // variable  number of columns
         // variable  for each row image, a bitmap of the columns that it has
         var reader = new ByteReader(logEvent.Body);
-        reader.Take(8);
+        reader.ReadBytes(8);
         var isVersion2 = logEvent.Type is >= EventType.WriteRows and <= EventType.DeleteRows;
         if (isVersion2)
         {
-            reader.Take(reader.Little(2) - 2);
+            reader.ReadBytes(reader.ReadLittleEndian(2) - 2);
         }
 
-        if (reader.Packed() != table.Width)
+        if (reader.ReadPackedInt() != table.Width)
         {
             throw new InvalidDataException($"The rows before {logEvent.End} have other columns than their table {table.Name}.");
         }
@@ -51,7 +51,7 @@ internal sealed class RowsEvent(LogEvent logEvent)
         var imageCount = Operation == "u" ? 2 : 1;
         for (var image = 0; image < imageCount; image++)
         {
-            var present = reader.Take((table.Width + 7) / 8);
+            var present = reader.ReadBytes((table.Width + 7) / 8);
             if (Enumerable.Range(0, table.Width).Any(i => (present.Span[i / 8] & (1 << (i % 8))) == 0))
             {
                 throw new MissedChangesException(

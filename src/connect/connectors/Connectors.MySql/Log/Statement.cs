@@ -39,7 +39,7 @@ internal sealed partial class Statement
         _database = database;
         var tokenizer = hasBackslashEscapes ? Tokens() : TokensWithoutEscapes();
         _tokens = [.. tokenizer.Matches(text).Where(match => !match.Groups["skip"].Success).Select(CreateToken)];
-        if (Word(0) == "SET" && Word(1) == "STATEMENT")
+        if (GetWord(0) == "SET" && GetWord(1) == "STATEMENT")
         {
             _tokens.RemoveRange(0, _tokens.FindIndex(token => token.Word == "FOR") + 1);
         }
@@ -56,25 +56,25 @@ internal sealed partial class Statement
     public IReadOnlyList<TableName> Tables { get; }
 
     /// <summary>Whether it may give the name of a table to other rows.</summary>
-    public bool Renames => Kind == StatementKind.Definition && Word(0) != "DROP" && Tables.Count > 1;
+    public bool Renames => Kind == StatementKind.Definition && GetWord(0) != "DROP" && Tables.Count > 1;
 
-    public bool Creates => Kind == StatementKind.Definition && Word(0) == "CREATE" && Word(Skip(1, "OR", "REPLACE")) == "TABLE";
+    public bool Creates => Kind == StatementKind.Definition && GetWord(0) == "CREATE" && GetWord(SkipWords(1, "OR", "REPLACE")) == "TABLE";
 
     /// <summary>Whether it creates its table only if there is none. MySQL logs it in both cases.</summary>
-    public bool MayFindTable => Creates && Word(2) == "IF";
+    public bool MayFindTable => Creates && GetWord(2) == "IF";
 
     /// <summary>Whether the name of a column may be gone afterwards, or stand for another column.</summary>
-    public bool ReplacesColumns => Word(0) == "ALTER" && HasAnyWord("DROP", "RENAME", "CHANGE");
+    public bool ReplacesColumns => GetWord(0) == "ALTER" && HasAnyWord("DROP", "RENAME", "CHANGE");
 
-    public bool Drops => Kind == StatementKind.Definition && Word(0) == "DROP" && Word(1) != "INDEX";
+    public bool Drops => Kind == StatementKind.Definition && GetWord(0) == "DROP" && GetWord(1) != "INDEX";
 
     /// <summary>Whether a definition may remove, add or convert rows, or change their keys. The log has no rows for that.</summary>
-    public bool RewritesRows => Kind == StatementKind.Definition && Word(0) switch
+    public bool RewritesRows => Kind == StatementKind.Definition && GetWord(0) switch
     {
         "ALTER" => Renames
-            || Has("DROP", "PARTITION")
+            || HasWord("DROP", "PARTITION")
             || HasAnyWord("IGNORE", "MODIFY", "CHANGE", "CONVERT", "PRIMARY", "TRUNCATE", "DISCARD", "IMPORT"),
-        "CREATE" => Has("REPLACE", "TABLE"),
+        "CREATE" => HasWord("REPLACE", "TABLE"),
         _ => Drops || Renames || _tokens.Exists(token => token.Text.Equals("PRIMARY", StringComparison.OrdinalIgnoreCase)),
     };
 
@@ -96,37 +96,37 @@ internal sealed partial class Statement
         const int LoadHeaderBytes = 13;
 
         var reader = new ByteReader(logEvent.Body);
-        var thread = reader.Little(4);
-        reader.Take(4); // The duration.
-        var nameLength = reader.Byte();
-        reader.Take(2); // The error code.
-        var variablesLength = reader.Little(2);
+        var thread = reader.ReadLittleEndian(4);
+        reader.ReadBytes(4); // The duration.
+        var nameLength = reader.ReadByte();
+        reader.ReadBytes(2); // The error code.
+        var variablesLength = reader.ReadLittleEndian(2);
         if (logEvent.Type == EventType.ExecuteLoad)
         {
-            reader.Take(LoadHeaderBytes);
+            reader.ReadBytes(LoadHeaderBytes);
         }
 
-        var mode = ReadSqlMode(reader.Take(variablesLength).Span);
-        var database = reader.Text(nameLength + 1)[..^1];
+        var mode = ReadSqlMode(reader.ReadBytes(variablesLength).Span);
+        var database = reader.ReadString(nameLength + 1)[..^1];
         var text = logEvent.Type == EventType.CompressedQuery ? LogEvent.Inflate(reader.Rest) : reader.Rest;
         return new Statement(Encoding.UTF8.GetString(text.Span), database, (mode & NoBackslashEscapes) == 0) { Thread = thread };
     }
 
     /// <summary>Case is ignored, as some servers do. A name that is not UTF-8 may be any name outside of ASCII.</summary>
     public bool Touches(TableName table) =>
-        Tables.Any(name => MayBe(name.Database, table.Database) && (name.Name == "*" || MayBe(name.Name, table.Name)));
+        Tables.Any(name => CanMatchName(name.Database, table.Database) && (name.Name == "*" || CanMatchName(name.Name, table.Name)));
 
     /// <summary>Whether any of its words may be the name of this table or routine.</summary>
-    public bool Mentions(TableName name) => AllNames.Exists(written => MayBe(written.Database, name.Database) && MayBe(written.Name, name.Name));
+    public bool Mentions(TableName name) => AllNames.Exists(written => CanMatchName(written.Database, name.Database) && CanMatchName(written.Name, name.Name));
 
-    private bool HasQuery => Has("SELECT") || Has("VALUES", "(") || Has("VALUES", "ROW");
+    private bool HasQuery => HasWord("SELECT") || HasWord("VALUES", "(") || HasWord("VALUES", "ROW");
 
     private List<TableName> AllNames => _allNames ??= FindAllNames();
 
     private List<TableName> FindAllNames()
     {
-        var nameStarts = Enumerable.Range(1, Math.Max(_tokens.Count - 1, 0)).Where(i => Word(i - 1) != ".");
-        return [.. nameStarts.Select(NameAt).Distinct()];
+        var nameStarts = Enumerable.Range(1, Math.Max(_tokens.Count - 1, 0)).Where(i => GetWord(i - 1) != ".");
+        return [.. nameStarts.Select(ReadTableName).Distinct()];
     }
 
     private static Token CreateToken(Match match)
@@ -157,14 +157,14 @@ internal sealed partial class Statement
         return hasSqlMode ? BitConverter.ToInt64(variables[1..]) : 0;
     }
 
-    private static bool MayBe(string written, string name) =>
+    private static bool CanMatchName(string written, string name) =>
         written.Equals(name, StringComparison.OrdinalIgnoreCase) || (written.Contains('\uFFFD', StringComparison.Ordinal) && !Ascii.IsValid(name));
 
     private (StatementKind, IReadOnlyList<TableName>) Classify()
     {
-        var objectTypeIndex = Skip(1, "OR", "REPLACE", "ONLINE", "IGNORE", "UNIQUE");
-        var nameIndex = Skip(objectTypeIndex + 1, "IF", "NOT", "EXISTS");
-        return (Word(0), Word(objectTypeIndex)) switch
+        var objectTypeIndex = SkipWords(1, "OR", "REPLACE", "ONLINE", "IGNORE", "UNIQUE");
+        var nameIndex = SkipWords(objectTypeIndex + 1, "IF", "NOT", "EXISTS");
+        return (GetWord(0), GetWord(objectTypeIndex)) switch
         {
             ("BEGIN", _) => (StatementKind.Begin, []),
             ("XA", "START") => (StatementKind.BeginXa, []),
@@ -175,45 +175,45 @@ internal sealed partial class Statement
             ("ROLLBACK", "TO") => (StatementKind.RollbackToSavepoint, []),
             ("ROLLBACK", _) => (StatementKind.Rollback, []),
             ("SAVEPOINT", _) => (StatementKind.Savepoint, []),
-            ("TRUNCATE", _) => (StatementKind.Truncate, [NameAt(Skip(1, "TABLE"))]),
-            ("INSERT" or "REPLACE", _) => (StatementKind.Rows, [NameAt(Skip(1, "LOW_PRIORITY", "HIGH_PRIORITY", "DELAYED", "IGNORE", "INTO"))]),
+            ("TRUNCATE", _) => (StatementKind.Truncate, [ReadTableName(SkipWords(1, "TABLE"))]),
+            ("INSERT" or "REPLACE", _) => (StatementKind.Rows, [ReadTableName(SkipWords(1, "LOW_PRIORITY", "HIGH_PRIORITY", "DELAYED", "IGNORE", "INTO"))]),
             ("UPDATE" or "DELETE" or "LOAD" or "WITH" or "SELECT", _) => (StatementKind.Rows, AllNames),
             ("ANALYZE", not ("TABLE" or "TABLES" or "LOCAL" or "NO_WRITE_TO_BINLOG")) => (StatementKind.Rows, AllNames),
-            ("ALTER", "TABLE") when Word(_tokens.Count - 1) == "KEYS" && _tokens.Count <= nameIndex + 5 => (StatementKind.Other, []),
+            ("ALTER", "TABLE") when GetWord(_tokens.Count - 1) == "KEYS" && _tokens.Count <= nameIndex + 5 => (StatementKind.Other, []),
             // A second TABLE names the other side of an exchange or conversion of a partition.
             ("ALTER", "TABLE") =>
-                (StatementKind.Definition, [NameAt(nameIndex), .. NamesAfter("RENAME", "TO", "AS", "="), .. NamesAfter("TABLE").Skip(1)]),
-            ("CREATE", "TABLE") => (StatementKind.Definition, [NameAt(nameIndex)]),
-            ("DROP" or "RENAME", "TABLE" or "TABLES") => (StatementKind.Definition, [NameAt(nameIndex), .. NamesAfter(","), .. NamesAfter("TO")]),
-            ("DROP", "INDEX") => (StatementKind.Definition, [.. NamesAfter("ON")]),
+                (StatementKind.Definition, [ReadTableName(nameIndex), .. FindNamesAfter("RENAME", "TO", "AS", "="), .. FindNamesAfter("TABLE").Skip(1)]),
+            ("CREATE", "TABLE") => (StatementKind.Definition, [ReadTableName(nameIndex)]),
+            ("DROP" or "RENAME", "TABLE" or "TABLES") => (StatementKind.Definition, [ReadTableName(nameIndex), .. FindNamesAfter(","), .. FindNamesAfter("TO")]),
+            ("DROP", "INDEX") => (StatementKind.Definition, [.. FindNamesAfter("ON")]),
             // A unique index may become the key, and an index on an expression adds a hidden column.
-            ("CREATE", "INDEX") when Word(objectTypeIndex - 1) == "UNIQUE" || Has("(", "(") || Has(",", "(") =>
-                (StatementKind.Definition, [.. NamesAfter("ON")]),
-            ("DROP", "DATABASE" or "SCHEMA") => (StatementKind.Definition, [new TableName(Text(nameIndex), "*")]),
+            ("CREATE", "INDEX") when GetWord(objectTypeIndex - 1) == "UNIQUE" || HasWord("(", "(") || HasWord(",", "(") =>
+                (StatementKind.Definition, [.. FindNamesAfter("ON")]),
+            ("DROP", "DATABASE" or "SCHEMA") => (StatementKind.Definition, [new TableName(GetText(nameIndex), "*")]),
             _ => (StatementKind.Other, []),
         };
     }
 
-    private string Word(int index) => index < _tokens.Count ? _tokens[index].Word : "";
+    private string GetWord(int index) => index < _tokens.Count ? _tokens[index].Word : "";
 
-    private bool Has(string word, string? next = null) =>
-        Enumerable.Range(0, _tokens.Count).Any(i => Word(i) == word && (next is null || Word(i + 1) == next));
+    private bool HasWord(string word, string? next = null) =>
+        Enumerable.Range(0, _tokens.Count).Any(i => GetWord(i) == word && (next is null || GetWord(i + 1) == next));
 
     private bool HasAnyWord(params string[] words) => _tokens.Exists(token => words.Contains(token.Word));
 
-    private string Text(int index) => index < _tokens.Count ? _tokens[index].Text : "";
+    private string GetText(int index) => index < _tokens.Count ? _tokens[index].Text : "";
 
-    private int Skip(int index, params string[] words) => words.Contains(Word(index)) ? Skip(index + 1, words) : index;
+    private int SkipWords(int index, params string[] words) => words.Contains(GetWord(index)) ? SkipWords(index + 1, words) : index;
 
-    private TableName NameAt(int index)
+    private TableName ReadTableName(int index)
     {
-        var isQualified = Word(index + 1) == ".";
-        return isQualified ? new TableName(Text(index), Text(index + 2)) : new TableName(_database, Text(index));
+        var isQualified = GetWord(index + 1) == ".";
+        return isQualified ? new TableName(GetText(index), GetText(index + 2)) : new TableName(_database, GetText(index));
     }
 
-    private IEnumerable<TableName> NamesAfter(string word, params string[] skipped) =>
-        Enumerable.Range(0, _tokens.Count).Where(i => Word(i) == word && Word(i + 1) is not ("COLUMN" or "INDEX" or "KEY"))
-            .Select(i => NameAt(Skip(i + 1, skipped)));
+    private IEnumerable<TableName> FindNamesAfter(string word, params string[] skipped) =>
+        Enumerable.Range(0, _tokens.Count).Where(i => GetWord(i) == word && GetWord(i + 1) is not ("COLUMN" or "INDEX" or "KEY"))
+            .Select(i => ReadTableName(SkipWords(i + 1, skipped)));
 
     /// <summary>Comments and strings are skipped. The server executes the content of <c>/*! */</c>, so only its delimiters are skipped.</summary>
     private const string Common = @"(?<skip>/\*M?!\d*|\*/|/\*.*?\*/|(?:\#|--\s)[^\n]*)|`(?:[^`]|``)*`|[\w$\u0080-\uFFFF]+";

@@ -16,19 +16,19 @@ internal static class StoredValues
     /// Groups of nine digits, big-endian, with the shorter groups at both ends. The first bit is set for positive numbers, and negative ones have
     /// all bits inverted.
     /// </summary>
-    public static string Decimal(ByteReader reader, int precision, int scale)
+    public static string ReadDecimal(ByteReader reader, int precision, int scale)
     {
         var integerDigits = precision - scale;
         var fullGroups = (integerDigits / DigitsPerGroup) + (scale / DigitsPerGroup);
         int[] groups = [integerDigits % DigitsPerGroup, .. Enumerable.Repeat(DigitsPerGroup, fullGroups), scale % DigitsPerGroup];
-        var bytes = reader.Take(groups.Sum(digits => BytesOfDigits[digits])).ToArray();
+        var bytes = reader.ReadBytes(groups.Sum(digits => BytesOfDigits[digits])).ToArray();
         var isNegative = (bytes[0] & SignBit) == 0;
         bytes[0] ^= SignBit;
         var magnitude = new ByteReader(isNegative ? Array.ConvertAll(bytes, value => (byte)~value) : bytes);
         var text = new StringBuilder();
         foreach (var digits in groups.Where(digits => digits > 0))
         {
-            text.Append(magnitude.Big(BytesOfDigits[digits]).ToString(CultureInfo.InvariantCulture).PadLeft(digits, '0'));
+            text.Append(magnitude.ReadBigEndian(BytesOfDigits[digits]).ToString(CultureInfo.InvariantCulture).PadLeft(digits, '0'));
         }
 
         var digitsBefore = text.ToString(0, integerDigits).TrimStart('0').PadLeft(1, '0');
@@ -37,7 +37,7 @@ internal static class StoredValues
         return $"{sign}{digitsBefore}{point}{text.ToString(integerDigits, scale)}";
     }
 
-    public static string Date(long stored)
+    public static string FormatDate(long stored)
     {
         var year = stored >> 9;
         var month = (stored >> 5) & 0xF;
@@ -46,27 +46,27 @@ internal static class StoredValues
     }
 
     /// <summary>Seconds since 1970 in UTC, where 0 is the zero date.</summary>
-    public static string Timestamp(ByteReader reader, int digits)
+    public static string ReadTimestamp(ByteReader reader, int digits)
     {
-        var seconds = reader.Big(4);
-        var micros = Micros(reader.Big(GetFractionBytes(digits)), digits);
+        var seconds = reader.ReadBigEndian(4);
+        var micros = ToMicroseconds(reader.ReadBigEndian(GetFractionBytes(digits)), digits);
         if (seconds == 0 && micros == 0)
         {
-            return "0000-00-00 00:00:00" + Fraction(0, digits);
+            return "0000-00-00 00:00:00" + FormatFraction(0, digits);
         }
 
         var time = DateTime.UnixEpoch.AddSeconds(seconds);
-        return time.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture) + Fraction(micros, digits);
+        return time.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture) + FormatFraction(micros, digits);
     }
 
-    public static string DateAndTime(ByteReader reader, int digits)
+    public static string ReadDateTime(ByteReader reader, int digits)
     {
-        var withoutFraction = reader.Big(5) - 0x80_0000_0000;
-        var micros = Micros(reader.Big(GetFractionBytes(digits)), digits);
-        return DateAndTime((withoutFraction << MicrosBits) + micros, digits);
+        var withoutFraction = reader.ReadBigEndian(5) - 0x80_0000_0000;
+        var micros = ToMicroseconds(reader.ReadBigEndian(GetFractionBytes(digits)), digits);
+        return FormatDateTime((withoutFraction << MicrosBits) + micros, digits);
     }
 
-    public static string DateAndTime(long packed, int digits)
+    public static string FormatDateTime(long packed, int digits)
     {
         // Bits   Field
         //  0-23  microseconds
@@ -78,23 +78,23 @@ internal static class StoredValues
         var (year, month) = Math.DivRem(packed >> 46, 13);
         var day = (packed >> 41) & 0x1F;
         var time = packed & ((1L << 41) - 1);
-        return $"{year:0000}-{month:00}-{day:00} {Time(time, digits)}";
+        return $"{year:0000}-{month:00}-{day:00} {FormatTime(time, digits)}";
     }
 
     /// <summary>The seconds and their fraction are one number, from which half of its range is subtracted.</summary>
-    public static string Time(ByteReader reader, int digits)
+    public static string ReadTime(ByteReader reader, int digits)
     {
         var fractionBytes = GetFractionBytes(digits);
         var fractionBits = 8 * fractionBytes;
-        var stored = reader.Big(3 + fractionBytes) - (0x80_0000L << fractionBits);
+        var stored = reader.ReadBigEndian(3 + fractionBytes) - (0x80_0000L << fractionBits);
         var magnitude = Math.Abs(stored);
         var withoutFraction = magnitude >> fractionBits;
         var fraction = magnitude & ((1L << fractionBits) - 1);
-        var packed = (withoutFraction << MicrosBits) + Micros(fraction, digits);
-        return Time(Math.Sign(stored) * packed, digits);
+        var packed = (withoutFraction << MicrosBits) + ToMicroseconds(fraction, digits);
+        return FormatTime(Math.Sign(stored) * packed, digits);
     }
 
-    public static string Time(long packed, int digits)
+    public static string FormatTime(long packed, int digits)
     {
         var sign = packed < 0 ? "-" : "";
         var magnitude = Math.Abs(packed);
@@ -102,18 +102,18 @@ internal static class StoredValues
         var minutes = (magnitude >> 30) & 0x3F;
         var seconds = (magnitude >> MicrosBits) & 0x3F;
         var micros = magnitude & 0xFF_FFFF;
-        return $"{sign}{hours:00}:{minutes:00}:{seconds:00}{Fraction(micros, digits)}";
+        return $"{sign}{hours:00}:{minutes:00}:{seconds:00}{FormatFraction(micros, digits)}";
     }
 
     private static int GetFractionBytes(int digits) => (digits + 1) / 2;
 
     /// <summary>A fraction is stored with two, four or six digits.</summary>
-    private static long Micros(long fraction, int digits) => digits switch
+    private static long ToMicroseconds(long fraction, int digits) => digits switch
     {
         <= 2 => fraction * 10_000,
         <= 4 => fraction * 100,
         _ => fraction,
     };
 
-    private static string Fraction(long micros, int digits) => digits == 0 ? "" : $".{micros:000000}"[..(digits + 1)];
+    private static string FormatFraction(long micros, int digits) => digits == 0 ? "" : $".{micros:000000}"[..(digits + 1)];
 }

@@ -20,9 +20,9 @@ internal sealed class TableMap
     /// <param name="reader">Behind <see cref="ReadName"/>.</param>
     public TableMap(TableName name, ByteReader reader)
     {
-        var types = reader.Take(reader.Packed()).ToArray();
-        var details = new ByteReader(reader.Take(reader.Packed()));
-        var optional = reader.Take((types.Length + 7) / 8).ToArray();
+        var types = reader.ReadBytes(reader.ReadPackedInt()).ToArray();
+        var details = new ByteReader(reader.ReadBytes(reader.ReadPackedInt()));
+        var optional = reader.ReadBytes((types.Length + 7) / 8).ToArray();
         var columns = new StoredColumn[types.Length];
         for (var i = 0; i < types.Length; i++)
         {
@@ -33,7 +33,7 @@ internal sealed class TableMap
         Stored = columns;
         while (!reader.IsAtEnd)
         {
-            _fields[reader.Byte()] = reader.Take(reader.Packed());
+            _fields[reader.ReadByte()] = reader.ReadBytes(reader.ReadPackedInt());
         }
     }
 
@@ -93,26 +93,26 @@ internal sealed class TableMap
     public static TableName ReadName(ByteReader reader)
     {
         // Each name follows its length, and ends with a zero byte.
-        var database = reader.Text(reader.Byte() + 1)[..^1];
-        var table = reader.Text(reader.Byte() + 1)[..^1];
+        var database = reader.ReadString(reader.ReadByte() + 1)[..^1];
+        var table = reader.ReadString(reader.ReadByte() + 1)[..^1];
         return new TableName(database, table);
     }
 
     /// <summary>The table's definition, if <see cref="HasNames"/>. Each part lists only the columns of the types that it concerns.</summary>
     public async Task<TableDefinition> DefineAsync(CharacterSets sets, bool isMariaDb, CancellationToken cancellation)
     {
-        var names = Read(Part.Names);
-        var shapes = Read(Part.Shapes);
-        var signs = Read(Part.Signs).Rest;
-        var enums = Read(Part.EnumLabels);
-        var labelSets = Read(Part.SetLabels);
-        var nextCollation = Collations(Part.UsualCollation, Part.Collations);
-        var nextLabelCollation = Collations(Part.UsualLabelCollation, Part.LabelCollations);
+        var names = OpenPart(Part.Names);
+        var shapes = OpenPart(Part.Shapes);
+        var signs = OpenPart(Part.Signs).Rest;
+        var enums = OpenPart(Part.EnumLabels);
+        var labelSets = OpenPart(Part.SetLabels);
+        var nextCollation = CreateCollationReader(Part.UsualCollation, Part.Collations);
+        var nextLabelCollation = CreateCollationReader(Part.UsualLabelCollation, Part.LabelCollations);
         var columns = new List<Column>();
         var numericIndex = 0;
         foreach (var stored in Stored)
         {
-            var column = new Column(names.Text(names.Packed()), stored.Kind, stored.IsOptional) { Length = stored.Size, Scale = stored.Scale };
+            var column = new Column(names.ReadString(names.ReadPackedInt()), stored.Kind, stored.IsOptional) { Length = stored.Size, Scale = stored.Scale };
             switch (stored.Kind)
             {
                 case <= ColumnKind.Year:
@@ -121,7 +121,7 @@ internal sealed class TableMap
                     numericIndex++;
                     break;
                 case ColumnKind.Binary:
-                    var characterSet = sets.NameOf(nextCollation());
+                    var characterSet = sets.GetCharacterSet(nextCollation());
                     if (characterSet != CharacterSets.Binary)
                     {
                         column = column with { Kind = ColumnKind.Text, CharacterSet = characterSet };
@@ -139,7 +139,7 @@ internal sealed class TableMap
                     }
 
                     const int PointShape = 1;
-                    if (shapes.Packed() == PointShape)
+                    if (shapes.ReadPackedInt() == PointShape)
                     {
                         column = column with { Kind = ColumnKind.Point };
                     }
@@ -147,7 +147,7 @@ internal sealed class TableMap
                     break;
                 case ColumnKind.Enum or ColumnKind.Set:
                     var labelReader = stored.Kind == ColumnKind.Enum ? enums : labelSets;
-                    var labelCharacterSet = sets.NameOf(nextLabelCollation());
+                    var labelCharacterSet = sets.GetCharacterSet(nextLabelCollation());
                     var labels = await ReadLabelsAsync(labelReader, sets, labelCharacterSet, cancellation);
                     column = column with { Labels = labels };
                     break;
@@ -157,33 +157,33 @@ internal sealed class TableMap
         }
 
         // A key with prefixes is listed as pairs of column index and prefix length.
-        var key = Numbers(Part.Key);
-        key.AddRange(Numbers(Part.KeyWithPrefixes).Where((_, i) => i % 2 == 0));
+        var key = ReadNumbers(Part.Key);
+        key.AddRange(ReadNumbers(Part.KeyWithPrefixes).Where((_, i) => i % 2 == 0));
         return new TableDefinition(columns, key);
     }
 
     private static async Task<List<string>> ReadLabelsAsync(
         ByteReader reader, CharacterSets sets, string characterSet, CancellationToken cancellation)
     {
-        var count = reader.Packed();
+        var count = reader.ReadPackedInt();
         var labels = new List<string>();
         while (labels.Count < count)
         {
-            labels.Add(await sets.DecodeAsync(characterSet, reader.Take(reader.Packed()), cancellation));
+            labels.Add(await sets.DecodeAsync(characterSet, reader.ReadBytes(reader.ReadPackedInt()), cancellation));
         }
 
         return labels;
     }
 
-    private ByteReader Read(Part part) => new(_fields.GetValueOrDefault((byte)part));
+    private ByteReader OpenPart(Part part) => new(_fields.GetValueOrDefault((byte)part));
 
-    private List<int> Numbers(Part part)
+    private List<int> ReadNumbers(Part part)
     {
-        var reader = Read(part);
+        var reader = OpenPart(part);
         var numbers = new List<int>();
         while (!reader.IsAtEnd)
         {
-            numbers.Add((int)reader.Packed());
+            numbers.Add((int)reader.ReadPackedInt());
         }
 
         return numbers;
@@ -192,13 +192,13 @@ internal sealed class TableMap
     /// <summary>
     /// Gives the collation of one column after the other. The server lists all, or the usual one and then pairs of index and exception.
     /// </summary>
-    private Func<int> Collations(Part defaultPart, Part perColumnPart)
+    private Func<int> CreateCollationReader(Part defaultPart, Part perColumnPart)
     {
-        var all = Read(perColumnPart);
+        var all = OpenPart(perColumnPart);
         var next = 0;
-        if (Numbers(defaultPart) is not [var common, .. var rest])
+        if (ReadNumbers(defaultPart) is not [var common, .. var rest])
         {
-            return () => (int)all.Packed();
+            return () => (int)all.ReadPackedInt();
         }
 
         var exceptions = rest.Chunk(2).ToDictionary(pair => pair[0], pair => pair[1]);
@@ -212,24 +212,24 @@ internal sealed class TableMap
         WireType.Int24 => new(ColumnKind.MediumInt, 3),
         WireType.Long => new(ColumnKind.Int, 4),
         WireType.LongLong => new(ColumnKind.BigInt, 8),
-        WireType.Float => new(ColumnKind.Float, details.Byte()),
-        WireType.Double => new(ColumnKind.Double, details.Byte()),
-        WireType.NewDecimal => new(ColumnKind.Decimal, Size: details.Byte(), Scale: details.Byte()),
+        WireType.Float => new(ColumnKind.Float, details.ReadByte()),
+        WireType.Double => new(ColumnKind.Double, details.ReadByte()),
+        WireType.NewDecimal => new(ColumnKind.Decimal, Size: details.ReadByte(), Scale: details.ReadByte()),
         WireType.Year => new(ColumnKind.Year),
-        WireType.Bit => new(ColumnKind.Bit, details.Byte() + (8 * details.Byte())),
+        WireType.Bit => new(ColumnKind.Bit, details.ReadByte() + (8 * details.ReadByte())),
         WireType.Date or WireType.NewDate => new(ColumnKind.Date),
-        WireType.Timestamp2 => new(ColumnKind.Timestamp, details.Byte()),
-        WireType.DateTime2 => new(ColumnKind.DateTime, details.Byte()),
-        WireType.Time2 => new(ColumnKind.Time, details.Byte()),
-        WireType.Varchar => new(ColumnKind.Binary, GetLengthBytes(details.Little(2))),
-        WireType.CompressedVarchar => new(ColumnKind.Binary, GetLengthBytes(details.Little(2)), IsCompressed: true),
-        WireType.Blob => new(ColumnKind.Binary, details.Byte()),
-        WireType.CompressedBlob => new(ColumnKind.Binary, details.Byte(), IsCompressed: true),
-        WireType.String => ReadFixed(type: details.Byte(), size: details.Byte()),
-        WireType.Vector => new(ColumnKind.Vector, details.Byte()),
-        WireType.Json => new(ColumnKind.Json, details.Byte()),
+        WireType.Timestamp2 => new(ColumnKind.Timestamp, details.ReadByte()),
+        WireType.DateTime2 => new(ColumnKind.DateTime, details.ReadByte()),
+        WireType.Time2 => new(ColumnKind.Time, details.ReadByte()),
+        WireType.Varchar => new(ColumnKind.Binary, GetLengthBytes(details.ReadLittleEndian(2))),
+        WireType.CompressedVarchar => new(ColumnKind.Binary, GetLengthBytes(details.ReadLittleEndian(2)), IsCompressed: true),
+        WireType.Blob => new(ColumnKind.Binary, details.ReadByte()),
+        WireType.CompressedBlob => new(ColumnKind.Binary, details.ReadByte(), IsCompressed: true),
+        WireType.String => ReadFixed(type: details.ReadByte(), size: details.ReadByte()),
+        WireType.Vector => new(ColumnKind.Vector, details.ReadByte()),
+        WireType.Json => new(ColumnKind.Json, details.ReadByte()),
         WireType.TypedArray => ReadArray(details),
-        WireType.Geometry => new(ColumnKind.Geometry, details.Byte()),
+        WireType.Geometry => new(ColumnKind.Geometry, details.ReadByte()),
         WireType.Timestamp or WireType.Time or WireType.DateTime => throw new ConnectException(
             $"{table} stores times in the format from before MySQL 5.6, whose size the log does not tell. ALTER TABLE {table} FORCE converts them."),
         _ => throw new ConnectException($"{table} has a column of the type {(byte)type}, which is not supported."),
@@ -240,14 +240,14 @@ internal sealed class TableMap
     /// <summary>The hidden column of MySQL's multi-valued index is stored as JSON. The type of its elements follows, with their details.</summary>
     private static StoredColumn ReadArray(ByteReader details)
     {
-        var elementDetailBytes = (WireType)details.Byte() switch
+        var elementDetailBytes = (WireType)details.ReadByte() switch
         {
             WireType.Varchar => 3,
             WireType.NewDecimal => 2,
             WireType.Timestamp2 or WireType.DateTime2 or WireType.Time2 => 1,
             _ => 0,
         };
-        details.Take(elementDetailBytes);
+        details.ReadBytes(elementDetailBytes);
         return new(ColumnKind.Json, 4);
     }
 

@@ -21,9 +21,9 @@ internal sealed class XaTransactions(Server server, Session session)
             var isHeldBack = tracker.Track(logEvent, out var committedXid);
             if (committedXid is not null)
             {
-                var prepared = _prepared.GetValueOrDefault(committedXid) ?? await SearchAsync(committedXid, logEvent.End, cancellation);
+                var prepared = _prepared.GetValueOrDefault(committedXid) ?? await FindPrepareInLogAsync(committedXid, logEvent.End, cancellation);
                 _prepared.Remove(committedXid);
-                await foreach (var change in prepared.Events?.ToAsyncEnumerable() ?? ReadAgainAsync(prepared.Start, cancellation))
+                await foreach (var change in prepared.Events?.ToAsyncEnumerable() ?? RereadPreparedEventsAsync(prepared.Start, cancellation))
                 {
                     yield return change;
                 }
@@ -36,7 +36,7 @@ internal sealed class XaTransactions(Server server, Session session)
         }
     }
 
-    private async IAsyncEnumerable<LogEvent> ReadAgainAsync(BinlogPosition start, [EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<LogEvent> RereadPreparedEventsAsync(BinlogPosition start, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var eventsAfterGtid = LogReader.ReadAsync(server, start, gtids: null, serverId: 0, cancellation)
             .SkipWhile(logEvent => !logEvent.IsGtid)
@@ -55,7 +55,7 @@ internal sealed class XaTransactions(Server server, Session session)
     }
 
     /// <summary>Reads the files, newest first. It notes all open transactions that it passes, so their commits need no search.</summary>
-    private async Task<Prepared> SearchAsync(string xid, BinlogPosition commit, CancellationToken cancellation)
+    private async Task<Prepared> FindPrepareInLogAsync(string xid, BinlogPosition commit, CancellationToken cancellation)
     {
         var files = await session.QueryAsync("SHOW BINARY LOGS", cancellation);
         var fileStarts = files.Select(row => new BinlogPosition(row[0]!, 4)).Where(start => start.IsBefore(commit));
@@ -112,7 +112,7 @@ internal sealed class XaTransactions(Server server, Session session)
             if (logEvent.IsGtid)
             {
                 _start = logEvent.End with { Position = logEvent.Start };
-                _open = logEvent.HasMariaDbFlag(MariaDbGtidFlags.PreparedXa) ? Begin() : null;
+                _open = logEvent.HasMariaDbFlag(MariaDbGtidFlags.PreparedXa) ? BeginTransaction() : null;
                 return false;
             }
 
@@ -128,7 +128,7 @@ internal sealed class XaTransactions(Server server, Session session)
             switch (statement?.Kind)
             {
                 case StatementKind.BeginXa:
-                    _open = Begin();
+                    _open = BeginTransaction();
                     break;
                 case StatementKind.EndXa:
                     _xid = statement.Xid;
@@ -152,7 +152,7 @@ internal sealed class XaTransactions(Server server, Session session)
             return _open is not null;
         }
 
-        private Prepared Begin()
+        private Prepared BeginTransaction()
         {
             _freeBytes = maxBytes - prepared.Values.Where(other => other.Events is not null).Sum(other => other.Bytes);
             return new Prepared(_start);

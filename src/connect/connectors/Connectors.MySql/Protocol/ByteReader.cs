@@ -9,7 +9,7 @@ internal sealed class ByteReader(ReadOnlyMemory<byte> bytes)
 
     public bool IsAtEnd => Rest.IsEmpty;
 
-    public ReadOnlyMemory<byte> Take(long length)
+    public ReadOnlyMemory<byte> ReadBytes(long length)
     {
         if (length < 0 || length > Rest.Length)
         {
@@ -21,12 +21,12 @@ internal sealed class ByteReader(ReadOnlyMemory<byte> bytes)
         return taken;
     }
 
-    public byte Byte() => Take(1).Span[0];
+    public byte ReadByte() => ReadBytes(1).Span[0];
 
     /// <summary>A little-endian number without a sign. Eight bytes may fill the sign bit.</summary>
-    public long Little(int length)
+    public long ReadLittleEndian(int length)
     {
-        var span = Take(length);
+        var span = ReadBytes(length);
         var value = 0L;
         for (var i = length - 1; i >= 0; i--)
         {
@@ -37,17 +37,17 @@ internal sealed class ByteReader(ReadOnlyMemory<byte> bytes)
     }
 
     /// <summary>A little-endian number in two's complement.</summary>
-    public long Signed(int length)
+    public long ReadSigned(int length)
     {
         // The right shift extends the sign.
         var unusedBits = 64 - (8 * length);
-        return (Little(length) << unusedBits) >> unusedBits;
+        return (ReadLittleEndian(length) << unusedBits) >> unusedBits;
     }
 
-    public long Big(int length)
+    public long ReadBigEndian(int length)
     {
         var value = 0L;
-        foreach (var octet in Take(length).Span)
+        foreach (var octet in ReadBytes(length).Span)
         {
             value = (value << 8) | octet;
         }
@@ -56,21 +56,21 @@ internal sealed class ByteReader(ReadOnlyMemory<byte> bytes)
     }
 
     /// <summary>A number whose first byte tells its length; -1 for SQL's NULL.</summary>
-    public long Packed() => Byte() switch
+    public long ReadPackedInt() => ReadByte() switch
     {
         251 => -1,
-        252 => Little(2),
-        253 => Little(3),
-        254 => Little(8),
+        252 => ReadLittleEndian(2),
+        253 => ReadLittleEndian(3),
+        254 => ReadLittleEndian(8),
         var small => small,
     };
 
-    public string Text(long length) => Encoding.UTF8.GetString(Take(length).Span);
+    public string ReadString(long length) => Encoding.UTF8.GetString(ReadBytes(length).Span);
 
     /// <summary>A string up to a zero byte, or up to the end.</summary>
-    public string Terminated()
+    public string ReadNullTerminated()
     {
         var end = Rest.Span.IndexOf((byte)0);
-        return end < 0 ? Text(Rest.Length) : Text(end + 1)[..^1];
+        return end < 0 ? ReadString(Rest.Length) : ReadString(end + 1)[..^1];
     }
 }

@@ -24,14 +24,14 @@ internal sealed class Encryption
             TargetHost = config.GetString(ChangeConfig.Host),
             RemoteCertificateValidationCallback = (_, _, _, errors) => (errors & ~tolerated) == SslPolicyErrors.None,
         };
-        if (Load(config, MySqlConfig.TrustStore, MySqlConfig.TrustSecret) is { } roots)
+        if (LoadCertificates(config, MySqlConfig.TrustStore, MySqlConfig.TrustSecret) is { } roots)
         {
             Options.CertificateChainPolicy =
                 new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
             Options.CertificateChainPolicy.CustomTrustStore.AddRange(roots);
         }
 
-        if (Load(config, MySqlConfig.KeyStore, MySqlConfig.KeySecret) is { } keyStore)
+        if (LoadCertificates(config, MySqlConfig.KeyStore, MySqlConfig.KeySecret) is { } keyStore)
         {
             var certificate = keyStore.FirstOrDefault(candidate => candidate.HasPrivateKey)
                 ?? throw new ConfigException($"{MySqlConfig.KeyStore} has no private key: it must be a PKCS #12 file.");
@@ -45,7 +45,7 @@ internal sealed class Encryption
 
     public SslClientAuthenticationOptions Options { get; }
 
-    private static X509Certificate2Collection? Load(ConfigValues config, string setting, string secret)
+    private static X509Certificate2Collection? LoadCertificates(ConfigValues config, string setting, string secret)
     {
         if (config.Find(setting) is not { Length: > 0 } path)
         {

@@ -47,25 +47,25 @@ internal sealed class Login(string user, string password, Encryption encryption)
         }
 
         var proof = ScramblePassword(plugin, nonce);
-        byte[] handshake = [.. head, .. Terminated(user), (byte)proof.Length, .. proof, .. Terminated(plugin)];
+        byte[] handshake = [.. head, .. EncodeNullTerminated(user), (byte)proof.Length, .. proof, .. EncodeNullTerminated(plugin)];
         await packets.SendAsync(handshake, cancellation);
         await CompleteAuthenticationAsync(packets, nonce, cancellation);
     }
 
     private static (bool HasTls, byte[] Nonce, string Plugin) ReadGreeting(ByteReader greeting)
     {
-        if (greeting.Byte() != ProtocolVersion)
+        if (greeting.ReadByte() != ProtocolVersion)
         {
             throw new InvalidDataException("The greeting is not that of MySQL or MariaDB.");
         }
 
-        greeting.Terminated(); // The server's version.
-        greeting.Take(4); // The connection id.
-        var nonceStart = greeting.Take(9)[..8];
-        var hasTls = (greeting.Little(2) & Tls) != 0;
-        greeting.Take(16); // Character set, status, more capabilities, nonce length and reserved bytes.
-        var nonceEnd = greeting.Take(13)[..12];
-        var plugin = greeting.Terminated() == Sha2 ? Sha2 : Native;
+        greeting.ReadNullTerminated(); // The server's version.
+        greeting.ReadBytes(4); // The connection id.
+        var nonceStart = greeting.ReadBytes(9)[..8];
+        var hasTls = (greeting.ReadLittleEndian(2) & Tls) != 0;
+        greeting.ReadBytes(16); // Character set, status, more capabilities, nonce length and reserved bytes.
+        var nonceEnd = greeting.ReadBytes(13)[..12];
+        var plugin = greeting.ReadNullTerminated() == Sha2 ? Sha2 : Native;
         return (hasTls, [.. nonceStart.Span, .. nonceEnd.Span], plugin);
     }
 
@@ -80,24 +80,24 @@ internal sealed class Login(string user, string password, Encryption encryption)
                     return;
                 case [AuthSwitch, ..]:
                     var request = new ByteReader(response.AsMemory(1));
-                    var plugin = request.Terminated();
+                    var plugin = request.ReadNullTerminated();
                     if (plugin is not (Native or Sha2))
                     {
                         throw new ConnectException(
                             $"The user {user} logs in with {plugin}. Only {Native} and {Sha2} are supported.");
                     }
 
-                    nonce = request.Take(NonceBytes).ToArray();
+                    nonce = request.ReadBytes(NonceBytes).ToArray();
                     await packets.SendAsync(ScramblePassword(plugin, nonce), cancellation);
                     break;
                 case [MoreData, FastAuthSuccess]:
                     // The server's cache knows the password. Its result follows.
                     break;
                 case [MoreData, FullAuthRequired] when packets.IsEncrypted:
-                    await packets.SendAsync(Terminated(password), cancellation);
+                    await packets.SendAsync(EncodeNullTerminated(password), cancellation);
                     break;
                 case [MoreData, FullAuthRequired]:
-                    await packets.SendAsync(await SealAsync(packets, nonce, cancellation), cancellation);
+                    await packets.SendAsync(await EncryptPasswordAsync(packets, nonce, cancellation), cancellation);
                     break;
                 default:
                     throw new InvalidDataException("The server's response to the login is unknown.");
@@ -105,7 +105,7 @@ internal sealed class Login(string user, string password, Encryption encryption)
         }
     }
 
-    private static byte[] Terminated(string text) => [.. Encoding.UTF8.GetBytes(text), 0];
+    private static byte[] EncodeNullTerminated(string text) => [.. Encoding.UTF8.GetBytes(text), 0];
 
     private static byte[] Xor(byte[] bytes, byte[] key) => [.. bytes.Select((value, i) => (byte)(value ^ key[i % key.Length]))];
 
@@ -129,12 +129,12 @@ internal sealed class Login(string user, string password, Encryption encryption)
     }
 
     /// <summary>Encrypts the password with the server's public key, for a connection without TLS.</summary>
-    private async Task<byte[]> SealAsync(Packets packets, byte[] nonce, CancellationToken cancellation)
+    private async Task<byte[]> EncryptPasswordAsync(Packets packets, byte[] nonce, CancellationToken cancellation)
     {
         await packets.SendAsync((byte[])[RequestPublicKey], cancellation);
         using var key = RSA.Create();
         var response = await packets.ReadAsync(cancellation);
         key.ImportFromPem(Encoding.ASCII.GetString(response.AsSpan(1)));
-        return key.Encrypt(Xor(Terminated(password), nonce), RSAEncryptionPadding.OaepSHA1);
+        return key.Encrypt(Xor(EncodeNullTerminated(password), nonce), RSAEncryptionPadding.OaepSHA1);
     }
 }

@@ -10,7 +10,7 @@ internal sealed class Packets(Stream stream) : IAsyncDisposable
     /// <summary>The largest <c>max_allowed_packet</c> of a server.</summary>
     public const int MaxBytes = 1 << 30;
 
-    private const int Full = 0xFFFFFF;
+    private const int FullPacketBytes = 0xFFFFFF;
     private const byte ErrorMarker = 0xFF;
     private const byte EofMarker = 0xFE;
 
@@ -30,7 +30,7 @@ internal sealed class Packets(Stream stream) : IAsyncDisposable
     }
 
     /// <summary>Turns on read buffering. Call it only after login, so that buffered plain bytes are never treated as encrypted.</summary>
-    public void Buffer() => _input = new BufferedStream(_stream, 1 << 16);
+    public void EnableReadBuffer() => _input = new BufferedStream(_stream, 1 << 16);
 
     /// <exception cref="ServerException">The packet is an error.</exception>
     public async ValueTask<byte[]> ReadAsync(CancellationToken cancellation)
@@ -50,7 +50,7 @@ internal sealed class Packets(Stream stream) : IAsyncDisposable
             Array.Resize(ref payload, payload.Length + length);
             await _input.ReadExactlyAsync(payload.AsMemory(payload.Length - length), cancellation);
         }
-        while (length == Full);
+        while (length == FullPacketBytes);
         if (payload is [ErrorMarker, ..])
         {
             throw ServerException.Read(payload);
@@ -73,12 +73,12 @@ internal sealed class Packets(Stream stream) : IAsyncDisposable
         int length;
         do
         {
-            length = Math.Min(payload.Length, Full);
+            length = Math.Min(payload.Length, FullPacketBytes);
             byte[] packet = [(byte)length, (byte)(length >> 8), (byte)(length >> 16), _sequence++, .. payload.Span[..length]];
             await _stream.WriteAsync(packet, cancellation);
             payload = payload[length..];
         }
-        while (length == Full);
+        while (length == FullPacketBytes);
     }
 
     public ValueTask DisposeAsync() => _stream.DisposeAsync();

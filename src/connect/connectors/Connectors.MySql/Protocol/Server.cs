@@ -8,7 +8,7 @@ namespace Milena.Connectors.MySql;
 internal sealed class Server(ConfigValues config)
 {
     /// <summary>A day for the server's writes, because a paused connector does not read. A year for idle connections.</summary>
-    private const string Setup = "SET NAMES utf8mb4, time_zone = '+00:00', sql_mode = '', autocommit = 1, sql_select_limit = 18446744073709551615, "
+    private const string SessionSetupSql = "SET NAMES utf8mb4, time_zone = '+00:00', sql_mode = '', autocommit = 1, sql_select_limit = 18446744073709551615, "
         + "net_write_timeout = 86400, wait_timeout = 31536000";
 
     private readonly string _host = config.GetString(ChangeConfig.Host);
@@ -33,8 +33,8 @@ internal sealed class Server(ConfigValues config)
             await socket.ConnectAsync(_host, _port, timeout.Token);
             var session = new Session(new Packets(new NetworkStream(socket, ownsSocket: true)));
             await _login.RunAsync(session.Packets, timeout.Token);
-            session.Packets.Buffer();
-            await session.QueryAsync(Setup, timeout.Token);
+            session.Packets.EnableReadBuffer();
+            await session.QueryAsync(SessionSetupSql, timeout.Token);
             return session;
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)

@@ -52,13 +52,13 @@ internal sealed class ServerException(int code, string message) : Exception($"{m
     public static ServerException Read(ReadOnlyMemory<byte> packet)
     {
         var reader = new ByteReader(packet[1..]);
-        var code = (int)reader.Little(2);
+        var code = (int)reader.ReadLittleEndian(2);
         // "#" and five letters are the SQL state.
         if (reader.Rest.Span is [(byte)'#', ..])
         {
-            reader.Take(6);
+            reader.ReadBytes(6);
         }
 
-        return new ServerException(code, reader.Terminated());
+        return new ServerException(code, reader.ReadNullTerminated());
     }
 }

@@ -14,7 +14,7 @@ internal sealed class Session(Packets packets) : IAsyncDisposable
     public static string Quote(string name) => $"`{name.Replace("`", "``", StringComparison.Ordinal)}`";
 
     /// <summary>A string as hexadecimal digits, which no SQL mode reads in another way.</summary>
-    public static string Literal(string text) => $"_utf8mb4 x'{Convert.ToHexString(Encoding.UTF8.GetBytes(text))}'";
+    public static string FormatLiteral(string text) => $"_utf8mb4 x'{Convert.ToHexString(Encoding.UTF8.GetBytes(text))}'";
 
     public async Task<List<string?[]>> QueryAsync(string statement, CancellationToken cancellation) =>
         await ReadAsync(statement, (_, bytes) => Encoding.UTF8.GetString(bytes.Span), cancellation).ToListAsync(cancellation);
@@ -26,7 +26,7 @@ internal sealed class Session(Packets packets) : IAsyncDisposable
     {
         await packets.SendCommandAsync([Query, .. Encoding.UTF8.GetBytes(statement)], cancellation);
         var header = new ByteReader(await packets.ReadAsync(cancellation));
-        var hasResultSet = header.Packed() > 0;
+        var hasResultSet = header.ReadPackedInt() > 0;
         if (!hasResultSet)
         {
             yield break;
@@ -50,8 +50,8 @@ internal sealed class Session(Packets packets) : IAsyncDisposable
             var values = new string?[columnCount];
             for (var i = 0; i < columnCount; i++)
             {
-                var length = reader.Packed();
-                values[i] = length >= 0 ? decode(i, reader.Take(length)) : null;
+                var length = reader.ReadPackedInt();
+                values[i] = length >= 0 ? decode(i, reader.ReadBytes(length)) : null;
             }
 
             yield return values;

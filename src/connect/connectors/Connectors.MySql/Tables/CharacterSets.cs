@@ -23,7 +23,7 @@ internal sealed class CharacterSets(Session session, IReadOnlyDictionary<int, st
         return new CharacterSets(session, rows.ToDictionary(row => int.Parse(row[0]!, CultureInfo.InvariantCulture), row => row[1]!));
     }
 
-    public string NameOf(int collation) =>
+    public string GetCharacterSet(int collation) =>
         byCollation.GetValueOrDefault(collation) ?? throw new ConnectException($"The log names the collation {collation}, which the server lacks.");
 
     public async ValueTask<string> DecodeAsync(string set, ReadOnlyMemory<byte> bytes, CancellationToken cancellation)
@@ -44,14 +44,14 @@ internal sealed class CharacterSets(Session session, IReadOnlyDictionary<int, st
         }
 
         var hex = Convert.ToHexString(bytes.Span);
-        return await RequestAsync($"CONVERT(CONVERT(x'{hex}' USING {Session.Quote(set)}) USING utf8mb4)", cancellation);
+        return await EvaluateOnServerAsync($"CONVERT(CONVERT(x'{hex}' USING {Session.Quote(set)}) USING utf8mb4)", cancellation);
     }
 
     /// <summary>An address as MariaDB abbreviates it.</summary>
     public Task<string> DecodeInet6Async(byte[] bytes, CancellationToken cancellation) =>
-        RequestAsync($"CAST(x'{Convert.ToHexString(bytes)}' AS INET6)", cancellation);
+        EvaluateOnServerAsync($"CAST(x'{Convert.ToHexString(bytes)}' AS INET6)", cancellation);
 
-    private async Task<string> RequestAsync(string expression, CancellationToken cancellation)
+    private async Task<string> EvaluateOnServerAsync(string expression, CancellationToken cancellation)
     {
         var rows = await session.QueryAsync($"SELECT {expression}", cancellation);
         return rows[0][0] ?? throw new InvalidDataException("A text is not valid in the character set of its column.");

@@ -68,7 +68,7 @@ internal sealed record Column(string Name, ColumnKind Kind, bool IsOptional)
     public bool IsBytes => Kind is ColumnKind.Bit or ColumnKind.Binary or >= ColumnKind.Vector;
 
     /// <summary>Whether values that are stored in this way can be of this column.</summary>
-    public bool Fits(StoredColumn stored) => Kind switch
+    public bool CanBeStoredAs(StoredColumn stored) => Kind switch
     {
         ColumnKind.Decimal => (Kind, Length, Scale) == (stored.Kind, stored.Size, stored.Scale),
         ColumnKind.Bit or ColumnKind.Time or ColumnKind.DateTime or ColumnKind.Timestamp => (Kind, Length) == (stored.Kind, stored.Size),
@@ -97,10 +97,10 @@ internal sealed record Column(string Name, ColumnKind Kind, bool IsOptional)
             return true;
         }
 
-        return day is "29" or "30" or "31" && !IsDay(text[..DateLength]);
+        return day is "29" or "30" or "31" && !IsCalendarDay(text[..DateLength]);
     }
 
-    private static bool IsDay(string date) => WideTime.TryParse(date, out _, out _);
+    private static bool IsCalendarDay(string date) => WideTime.TryParse(date, out _, out _);
 }
 
 /// <param name="Key">The indexes of the key's columns, in its order.</param>

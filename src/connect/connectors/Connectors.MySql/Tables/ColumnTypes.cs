@@ -21,14 +21,14 @@ internal sealed class ColumnTypes(MySqlSettings settings, CaptureWarnings warnin
 
     public CapturedTable Capture(TableName name, TableDefinition table, Schema source)
     {
-        var columns = table.Columns.Select((column, i) => new CapturedColumn(column.Name, i, Of(name, column), column.IsOptional, column.Default))
+        var columns = table.Columns.Select((column, i) => new CapturedColumn(column.Name, i, CreateTypeWithDateCheck(name, column), column.IsOptional, column.Default))
             .ToList();
         return new CapturedTable(Settings, source, name.Database, name.Name, columns, [.. table.Key.Select(i => columns[i])]);
     }
 
-    private ColumnType Of(TableName table, Column column)
+    private ColumnType CreateTypeWithDateCheck(TableName table, Column column)
     {
-        var type = Of(column);
+        var type = CreateType(column);
         var hasDate = column.Kind is ColumnKind.Date or ColumnKind.DateTime or ColumnKind.Timestamp;
         return hasDate ? type with { IsNull = IsInvalid } : type;
 
@@ -45,33 +45,33 @@ internal sealed class ColumnTypes(MySqlSettings settings, CaptureWarnings warnin
         }
     }
 
-    private ColumnType Of(Column column) => (column.Kind, column.IsUnsigned) switch
+    private ColumnType CreateType(Column column) => (column.Kind, column.IsUnsigned) switch
     {
         (ColumnKind.TinyInt, _) or (ColumnKind.SmallInt, false) =>
             new(Schema.Int16, text => short.Parse(text, CultureInfo.InvariantCulture), (short)0),
-        (ColumnKind.SmallInt or ColumnKind.MediumInt, _) or (ColumnKind.Int, false) => Whole(Schema.Int32),
-        (ColumnKind.BigInt, true) when _hasPreciseUnsigned => PreciseDecimal(0, 20, WithoutZeroFill),
+        (ColumnKind.SmallInt or ColumnKind.MediumInt, _) or (ColumnKind.Int, false) => CreateInt32Type(Schema.Int32),
+        (ColumnKind.BigInt, true) when _hasPreciseUnsigned => PreciseDecimal(0, 20, TrimZeroFill),
         (ColumnKind.Int or ColumnKind.BigInt, _) => new(Schema.Int64, text => ReadLong(text), 0L),
         (ColumnKind.Float, _) when !column.IsWideFloat => new(Schema.Float32, text => (float)ReadDouble(text), 0f),
         (ColumnKind.Float or ColumnKind.Double, _) => new(Schema.Float64, text => ReadDouble(text), 0d),
-        (ColumnKind.Decimal, _) => Decimal(column.Scale, column.Length, WithoutZeroFill),
-        (ColumnKind.Year, _) => Whole(Named(Schema.Int32, "io.debezium.time.Year")),
+        (ColumnKind.Decimal, _) => Decimal(column.Scale, column.Length, TrimZeroFill),
+        (ColumnKind.Year, _) => CreateInt32Type(Named(Schema.Int32, "io.debezium.time.Year")),
         (ColumnKind.Bit, _) when column.Length == 1 => new(Schema.Boolean, text => text != "00", false),
         (ColumnKind.Bit, _) => CreateBitsType(column.Length),
-        (ColumnKind.Date, _) => OrEpoch(Time("date", 0), "1970-01-01"),
+        (ColumnKind.Date, _) => WithEpochAsFallback(Time("date", 0), "1970-01-01"),
         (ColumnKind.Time, _) => Time("time", column.Length),
-        (ColumnKind.DateTime, _) => OrEpoch(Time("timestamp", column.Length), "1970-01-01 00:00:00"),
+        (ColumnKind.DateTime, _) => WithEpochAsFallback(Time("timestamp", column.Length), "1970-01-01 00:00:00"),
         (ColumnKind.Timestamp, _) =>
             new(Named(Schema.String, "io.debezium.time.ZonedTimestamp"), text => $"{text.Replace(' ', 'T')}Z", "1970-01-01T00:00:00Z"),
-        (ColumnKind.Enum, _) => Text(Named(Schema.String, "io.debezium.data.Enum", Allowed(column))),
-        (ColumnKind.Set, _) => Text(Named(Schema.String, "io.debezium.data.EnumSet", Allowed(column))),
+        (ColumnKind.Enum, _) => CreateStringType(Named(Schema.String, "io.debezium.data.Enum", CreateAllowedParameter(column))),
+        (ColumnKind.Set, _) => CreateStringType(Named(Schema.String, "io.debezium.data.EnumSet", CreateAllowedParameter(column))),
         (ColumnKind.Binary, _) => Binary(Convert.FromHexString),
-        (ColumnKind.Json, _) => Text(Named(Schema.String, "io.debezium.data.Json")),
-        (ColumnKind.Uuid, _) => Text(Named(Schema.String, "io.debezium.data.Uuid")),
+        (ColumnKind.Json, _) => CreateStringType(Named(Schema.String, "io.debezium.data.Json")),
+        (ColumnKind.Uuid, _) => CreateStringType(Named(Schema.String, "io.debezium.data.Uuid")),
         (ColumnKind.Vector, _) => CreateVectorType(),
         (ColumnKind.Point, _) => new(Point, text => ReadShape(Point, text), PointOf(0, 0)),
         (ColumnKind.Geometry, _) => new(Geometry, text => ReadShape(Geometry, text), new Struct(Geometry) { ["wkb"] = Array.Empty<byte>() }),
-        _ => Text(Schema.String),
+        _ => CreateStringType(Schema.String),
     };
 
     private static ColumnType CreateBitsType(int length)
@@ -92,17 +92,17 @@ internal sealed class ColumnTypes(MySqlSettings settings, CaptureWarnings warnin
             [.. Convert.FromHexString(hex).Chunk(sizeof(float)).Select(bytes => (object?)BitConverter.ToSingle(bytes))];
     }
 
-    private static ColumnType Whole(Schema schema) => new(schema, text => int.Parse(text, CultureInfo.InvariantCulture), 0);
+    private static ColumnType CreateInt32Type(Schema schema) => new(schema, text => int.Parse(text, CultureInfo.InvariantCulture), 0);
 
-    private static ColumnType Text(Schema schema) => new(schema, text => text, "");
+    private static ColumnType CreateStringType(Schema schema) => new(schema, text => text, "");
 
     /// <summary>A zero date in a column that is NOT NULL becomes the start of 1970.</summary>
-    private static ColumnType OrEpoch(ColumnType type, string epoch) => type with { Missing = type.Read(epoch) };
+    private static ColumnType WithEpochAsFallback(ColumnType type, string epoch) => type with { Missing = type.Read(epoch) };
 
-    private static (string, string) Allowed(Column column) =>
+    private static (string, string) CreateAllowedParameter(Column column) =>
         ("allowed", string.Join(',', column.Labels.Select(label => label.Replace(",", "\\,", StringComparison.Ordinal))));
 
-    private static string WithoutZeroFill(string text)
+    private static string TrimZeroFill(string text)
     {
         var rest = text.TrimStart('0');
         return rest is "" or ['.', ..] ? $"0{rest}" : rest;

@@ -16,7 +16,7 @@ internal sealed class LoggedTable(
     /// <summary>A row with all columns: a bit for each that is null, and then the other values.</summary>
     public async ValueTask<string?[]> ReadAsync(ByteReader reader, CancellationToken cancellation)
     {
-        var nulls = reader.Take((Width + 7) / 8);
+        var nulls = reader.ReadBytes((Width + 7) / 8);
         var values = new string?[Width];
         for (var i = 0; i < Width; i++)
         {
@@ -30,11 +30,11 @@ internal sealed class LoggedTable(
             var column = isHidden ? CreateHiddenColumn(stored[i]) : columns[i];
             if (column.Kind < ColumnKind.Binary)
             {
-                values[i] = Read(reader, stored[i].Size, column);
+                values[i] = ReadFixedSizeValue(reader, stored[i].Size, column);
                 continue;
             }
 
-            var bytes = reader.Take(reader.Little(stored[i].Size));
+            var bytes = reader.ReadBytes(reader.ReadLittleEndian(stored[i].Size));
             if (!isHidden)
             {
                 values[i] = await DecodeAsync(bytes, stored[i], column, cancellation);
@@ -47,21 +47,21 @@ internal sealed class LoggedTable(
     private static Column CreateHiddenColumn(StoredColumn form) =>
         new("", form.Kind, IsOptional: true) { Scale = form.Scale };
 
-    private string Read(ByteReader reader, int size, Column column) => column.Kind switch
+    private string ReadFixedSizeValue(ByteReader reader, int size, Column column) => column.Kind switch
     {
-        <= ColumnKind.BigInt when column.IsUnsigned => ((ulong)reader.Little(size)).ToString(CultureInfo.InvariantCulture),
-        <= ColumnKind.BigInt => reader.Signed(size).ToString(CultureInfo.InvariantCulture),
-        ColumnKind.Float => ((double)BitConverter.ToSingle(reader.Take(size).Span)).ToString("R", CultureInfo.InvariantCulture),
-        ColumnKind.Double => BitConverter.ToDouble(reader.Take(size).Span).ToString("R", CultureInfo.InvariantCulture),
-        ColumnKind.Decimal => StoredValues.Decimal(reader, size, column.Scale),
-        ColumnKind.Year => FormatYear(reader.Byte()),
-        ColumnKind.Bit => Convert.ToHexString(reader.Take((size + 7) / 8).Span),
-        ColumnKind.Date => StoredValues.Date(reader.Little(3)),
-        ColumnKind.Time => StoredValues.Time(reader, size),
-        ColumnKind.DateTime => StoredValues.DateAndTime(reader, size),
-        ColumnKind.Timestamp => StoredValues.Timestamp(reader, size),
-        ColumnKind.Enum => FormatEnum(column, reader.Little(size)),
-        _ => LabelsOf(column, reader.Little(size)),
+        <= ColumnKind.BigInt when column.IsUnsigned => ((ulong)reader.ReadLittleEndian(size)).ToString(CultureInfo.InvariantCulture),
+        <= ColumnKind.BigInt => reader.ReadSigned(size).ToString(CultureInfo.InvariantCulture),
+        ColumnKind.Float => ((double)BitConverter.ToSingle(reader.ReadBytes(size).Span)).ToString("R", CultureInfo.InvariantCulture),
+        ColumnKind.Double => BitConverter.ToDouble(reader.ReadBytes(size).Span).ToString("R", CultureInfo.InvariantCulture),
+        ColumnKind.Decimal => StoredValues.ReadDecimal(reader, size, column.Scale),
+        ColumnKind.Year => FormatYear(reader.ReadByte()),
+        ColumnKind.Bit => Convert.ToHexString(reader.ReadBytes((size + 7) / 8).Span),
+        ColumnKind.Date => StoredValues.FormatDate(reader.ReadLittleEndian(3)),
+        ColumnKind.Time => StoredValues.ReadTime(reader, size),
+        ColumnKind.DateTime => StoredValues.ReadDateTime(reader, size),
+        ColumnKind.Timestamp => StoredValues.ReadTimestamp(reader, size),
+        ColumnKind.Enum => FormatEnum(column, reader.ReadLittleEndian(size)),
+        _ => FormatSet(column, reader.ReadLittleEndian(size)),
     };
 
     private async ValueTask<string> DecodeAsync(ReadOnlyMemory<byte> bytes, StoredColumn form, Column column, CancellationToken cancellation)
@@ -87,17 +87,17 @@ internal sealed class LoggedTable(
     private static string FormatYear(byte year) => year == 0 ? "0" : $"{1900 + year}";
 
     /// <summary>The server stores the number 0 for an invalid value.</summary>
-    private string FormatEnum(Column column, long number) => number == 0 ? "" : LabelOf(column, (int)number - 1);
+    private string FormatEnum(Column column, long number) => number == 0 ? "" : GetLabel(column, (int)number - 1);
 
     /// <summary>The server writes no comma after an empty label that comes first.</summary>
-    private string LabelsOf(Column column, long bits)
+    private string FormatSet(Column column, long bits)
     {
         var setBits = Enumerable.Range(0, 64).Where(bit => ((bits >> bit) & 1) != 0);
-        var labels = setBits.Select(bit => LabelOf(column, bit));
+        var labels = setBits.Select(bit => GetLabel(column, bit));
         return string.Join(',', labels.SkipWhile(label => label == ""));
     }
 
-    private string LabelOf(Column column, int index)
+    private string GetLabel(Column column, int index)
     {
         var label = column.Labels.ElementAtOrDefault(index);
         if (label is null || (column.HasAmbiguousLabels && label.Contains('?', StringComparison.Ordinal)))

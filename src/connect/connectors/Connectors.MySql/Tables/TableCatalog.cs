@@ -14,7 +14,7 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
             "SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES "
             + "WHERE TABLE_SCHEMA <> 'information_schema' AND TABLE_TYPE IN ('BASE TABLE', 'SYSTEM VERSIONED') ORDER BY 1, 2",
             cancellation);
-        return [.. rows.Select(row => new TableName(row[0]!, row[1]!)).Where(settings.Has)];
+        return [.. rows.Select(row => new TableName(row[0]!, row[1]!)).Where(settings.IsCaptured)];
     }
 
     /// <summary>Waits for the table's lock: a statement that changes the table is in the log a moment before the catalog shows its effect.</summary>
@@ -40,7 +40,7 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
             return null;
         }
 
-        var where = $"WHERE TABLE_SCHEMA = {Session.Literal(table.Database)} AND TABLE_NAME = {Session.Literal(table.Name)}";
+        var where = $"WHERE TABLE_SCHEMA = {Session.FormatLiteral(table.Database)} AND TABLE_NAME = {Session.FormatLiteral(table.Name)}";
         if (isMariaDb
             && await session.QueryAsync($"SELECT TABLE_TYPE FROM information_schema.TABLES {where}", cancellation) is [["SYSTEM VERSIONED"]])
         {
@@ -67,11 +67,11 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
             // MariaDB shows the rules of foreign keys in its catalog only to users who may write.
             var children = await session.QueryAsync(
                 "SELECT DISTINCT TABLE_NAME FROM information_schema.KEY_COLUMN_USAGE "
-                + $"WHERE TABLE_SCHEMA = {Session.Literal(database)} AND REFERENCED_TABLE_NAME IS NOT NULL",
+                + $"WHERE TABLE_SCHEMA = {Session.FormatLiteral(database)} AND REFERENCED_TABLE_NAME IS NOT NULL",
                 cancellation);
-            foreach (var child in children.Select(row => new TableName(database, row[0]!)).Where(settings.Has))
+            foreach (var child in children.Select(row => new TableName(database, row[0]!)).Where(settings.IsCaptured))
             {
-                if (await CascadesAsync(child, cancellation))
+                if (await HasCascadingForeignKeyAsync(child, cancellation))
                 {
                     cascading.Add(child);
                 }
@@ -81,7 +81,7 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
         return cascading;
     }
 
-    private async Task<bool> CascadesAsync(TableName table, CancellationToken cancellation)
+    private async Task<bool> HasCascadingForeignKeyAsync(TableName table, CancellationToken cancellation)
     {
         try
         {
@@ -113,7 +113,7 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
         // sorts before 'a\t'.
         var hasUnpaddedChar = keyRows.Exists(
             row => row.DataType == "char" && row.Collation?.Contains("_nopad_", StringComparison.Ordinal) == true);
-        var columns = rows.ConvertAll(row => ColumnOf(table, row));
+        var columns = rows.ConvertAll(row => CreateColumn(table, row));
         var keyOrdinals = keyIndex?.Select(name => rows.FindIndex(row => row.Name == name)) ?? [];
         return new TableDefinition(columns, [.. keyOrdinals])
         {
@@ -133,9 +133,9 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
         return indexParts.Count(part => part.ColumnName is null);
     }
 
-    private Column ColumnOf(TableName table, ColumnRow row)
+    private Column CreateColumn(TableName table, ColumnRow row)
     {
-        var kind = KindOf(row.DataType)
+        var kind = FindColumnKind(row.DataType)
             ?? throw new ConnectException($"{table}.{row.Name} has the unsupported type {row.DataType}.");
         var declared = row.DeclaredType;
         var column = new Column(row.Name, kind, row.IsNullable)
@@ -149,7 +149,7 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
             Labels = [.. Quoted().Matches(declared).Select(match => Unquote(match.Value))],
             HasAmbiguousLabels = row.CharacterSet is "utf8mb4" or "utf16" or "utf16le" or "utf32" or "gb18030",
         };
-        var defaultValue = row.Default is null ? null : DefaultOf(column, row.Default, row.Extra);
+        var defaultValue = row.Default is null ? null : ParseDefault(column, row.Default, row.Extra);
         if (defaultValue is null || column.IsInvalidDate(defaultValue))
         {
             return column;
@@ -159,7 +159,7 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
     }
 
     /// <summary>MariaDB writes a default as SQL does. MySQL writes the bare value, and marks expressions.</summary>
-    private string? DefaultOf(Column column, string written, string extra) => column.Kind switch
+    private string? ParseDefault(Column column, string written, string extra) => column.Kind switch
     {
         ColumnKind.DateTime or ColumnKind.Timestamp when written.StartsWith("current_timestamp", StringComparison.OrdinalIgnoreCase) =>
             "1970-01-01 00:00:00",
@@ -190,7 +190,7 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
         var literal => $"{literal}",
     };
 
-    private static ColumnKind? KindOf(string type) => type switch
+    private static ColumnKind? FindColumnKind(string type) => type switch
     {
         "char" or "varchar" or "tinytext" or "mediumtext" or "longtext" => ColumnKind.Text,
         "varbinary" or "tinyblob" or "blob" or "mediumblob" or "longblob" => ColumnKind.Binary,

@@ -13,14 +13,14 @@ internal sealed class TableHistory(
     private readonly HashSet<TableName> _names = [];
 
     /// <summary>Each table's definition in the catalog, and the end of the log right after it was read.</summary>
-    private readonly Dictionary<TableName, (TableDefinition? Definition, BinlogPosition AsOf)> _known = [];
+    private readonly Dictionary<TableName, (TableDefinition? Definition, BinlogPosition AsOf)> _catalogDefinitions = [];
 
     /// <summary>The last description of each table. The log repeats it with each statement.</summary>
-    private readonly Dictionary<TableName, (byte[] Map, LoggedTable Table)> _last = [];
+    private readonly Dictionary<TableName, (byte[] Map, LoggedTable Table)> _lastTableMaps = [];
 
-    /// <summary>The statements that change tables, from the rows that are being read up to <see cref="_scanned"/>.</summary>
-    private readonly List<(BinlogPosition End, Statement Statement)> _ahead = [];
-    private BinlogPosition? _scanned;
+    /// <summary>The statements that change tables, from the rows that are being read up to <see cref="_scannedUpTo"/>.</summary>
+    private readonly List<(BinlogPosition End, Statement Statement)> _ddlAhead = [];
+    private BinlogPosition? _scannedUpTo;
 
     /// <summary>The tables that are read.</summary>
     public IReadOnlyCollection<TableName> Names => _names;
@@ -35,7 +35,7 @@ internal sealed class TableHistory(
     /// <summary>Call it for each statement of the kind <see cref="StatementKind.Definition"/>, in the order of the log.</summary>
     public async Task TrackAsync(Statement statement, CancellationToken cancellation)
     {
-        _names.UnionWith(statement.Tables.Select(state.NameOf).Where(table => table.Name != "*" && settings.Has(table)));
+        _names.UnionWith(statement.Tables.Select(state.NormalizeName).Where(table => table.Name != "*" && settings.IsCaptured(table)));
         await RefreshAsync([.. _names.Where(statement.Touches)], cancellation);
     }
 
@@ -44,12 +44,12 @@ internal sealed class TableHistory(
     public async ValueTask<LoggedTable?> FindAsync(ByteReader map, BinlogPosition at, CancellationToken cancellation)
     {
         var name = TableMap.ReadName(map);
-        if (_last.TryGetValue(name, out var last) && map.Rest.Span.SequenceEqual(last.Map))
+        if (_lastTableMaps.TryGetValue(name, out var last) && map.Rest.Span.SequenceEqual(last.Map))
         {
             return last.Table;
         }
 
-        if (!settings.Has(name))
+        if (!settings.IsCaptured(name))
         {
             return null;
         }
@@ -57,33 +57,33 @@ internal sealed class TableHistory(
         var bytes = map.Rest.ToArray();
         var logged = new TableMap(name, map);
         _names.Add(name);
-        if (!_known.TryGetValue(name, out var known))
+        if (!_catalogDefinitions.TryGetValue(name, out var known))
         {
-            known = await RequestAsync(name, cancellation);
-            _known[name] = known;
+            known = await ReadCatalogDefinitionAsync(name, cancellation);
+            _catalogDefinitions[name] = known;
         }
 
         TableDefinition definition;
         if (logged.HasNames)
         {
             var loggedDefinition = await logged.DefineAsync(sets, state.IsMariaDb, cancellation);
-            definition = Complete(loggedDefinition, logged, known.Definition);
+            definition = CompleteFromCatalog(loggedDefinition, logged, known.Definition);
         }
         else
         {
-            definition = await CheckAsync(name, logged, known.Definition, at, known.AsOf, cancellation);
+            definition = await VerifyCatalogDefinitionAsync(name, logged, known.Definition, at, known.AsOf, cancellation);
         }
 
         var captured = types.Capture(name, definition, settings.SourceSchema);
         var table = new LoggedTable(name, captured, logged.Stored, definition.Columns, sets);
-        _last[name] = (bytes, table);
+        _lastTableMaps[name] = (bytes, table);
         return table;
     }
 
     /// <summary>Describes a table for TRUNCATE. That record has no row, so any version of the columns will do.</summary>
     public async Task<CapturedTable> CaptureAsync(TableName name, CancellationToken cancellation)
     {
-        if (_last.TryGetValue(name, out var last))
+        if (_lastTableMaps.TryGetValue(name, out var last))
         {
             return last.Table.Captured;
         }
@@ -96,16 +96,16 @@ internal sealed class TableHistory(
     {
         foreach (var table in tables)
         {
-            _last.Remove(table);
-            _known.Remove(table);
+            _lastTableMaps.Remove(table);
+            _catalogDefinitions.Remove(table);
             if (!state.LogsColumns)
             {
-                _known[table] = await RequestAsync(table, cancellation);
+                _catalogDefinitions[table] = await ReadCatalogDefinitionAsync(table, cancellation);
             }
         }
     }
 
-    private async Task<(TableDefinition?, BinlogPosition)> RequestAsync(TableName table, CancellationToken cancellation)
+    private async Task<(TableDefinition?, BinlogPosition)> ReadCatalogDefinitionAsync(TableName table, CancellationToken cancellation)
     {
         var definition = await _catalog.DescribeAsync(table, cancellation);
         var end = await state.FindEndAsync(session, cancellation);
@@ -113,7 +113,7 @@ internal sealed class TableHistory(
     }
 
     /// <summary>Adds what only the catalog knows: defaults, and the types that the log has as plain bytes or floats.</summary>
-    private TableDefinition Complete(TableDefinition logged, TableMap map, TableDefinition? current)
+    private TableDefinition CompleteFromCatalog(TableDefinition logged, TableMap map, TableDefinition? current)
     {
         var columns = logged.Columns.Select((column, i) => CompleteColumn(column, map.Stored[i], current)).ToList();
 
@@ -130,7 +130,7 @@ internal sealed class TableHistory(
 
     private static Column CompleteColumn(Column column, StoredColumn stored, TableDefinition? current)
     {
-        var inCatalog = current?.Columns.FirstOrDefault(other => other.Name == column.Name && other.Fits(stored));
+        var inCatalog = current?.Columns.FirstOrDefault(other => other.Name == column.Name && other.CanBeStoredAs(stored));
         if (inCatalog is null)
         {
             return column;
@@ -151,14 +151,14 @@ internal sealed class TableHistory(
         return column;
     }
 
-    private async Task<TableDefinition> CheckAsync(
+    private async Task<TableDefinition> VerifyCatalogDefinitionAsync(
         TableName name, TableMap map, TableDefinition? current, BinlogPosition at, BinlogPosition asOf, CancellationToken cancellation)
     {
-        await ScanAsync(at, asOf, cancellation);
-        var index = _ahead.FindIndex(entry => !asOf.IsBefore(entry.End) && entry.Statement.Touches(name));
+        await ScanAheadAsync(at, asOf, cancellation);
+        var index = _ddlAhead.FindIndex(entry => !asOf.IsBefore(entry.End) && entry.Statement.Touches(name));
         if (index >= 0)
         {
-            throw CreateError($"the table was changed later, before {_ahead[index].End}");
+            throw CreateError($"the table was changed later, before {_ddlAhead[index].End}");
         }
 
         if (current is null)
@@ -168,7 +168,7 @@ internal sealed class TableHistory(
 
         var extraColumns = map.Stored.Count - current.Columns.Count;
         var hasExpectedWidth = extraColumns >= 0 && extraColumns <= current.MaxHiddenColumns;
-        if (!hasExpectedWidth || current.Columns.Where((column, i) => !column.Fits(map.Stored[i])).Any())
+        if (!hasExpectedWidth || current.Columns.Where((column, i) => !column.CanBeStoredAs(map.Stored[i])).Any())
         {
             throw CreateError("they differ from those that the server shows to the user");
         }
@@ -180,14 +180,14 @@ internal sealed class TableHistory(
     }
 
     /// <summary>Reads ahead on another connection. No part of the log is scanned twice.</summary>
-    private async Task ScanAsync(BinlogPosition from, BinlogPosition to, CancellationToken cancellation)
+    private async Task ScanAheadAsync(BinlogPosition from, BinlogPosition to, CancellationToken cancellation)
     {
-        _ahead.RemoveAll(entry => !from.IsBefore(entry.End));
-        if (_scanned is { } scanned && from.IsBefore(scanned))
+        _ddlAhead.RemoveAll(entry => !from.IsBefore(entry.End));
+        if (_scannedUpTo is { } scanned && from.IsBefore(scanned))
         {
             from = scanned;
         }
 
-        _scanned = await LogReader.ScanAsync(server, from, to, StatementKind.Definition, _ahead, cancellation);
+        _scannedUpTo = await LogReader.ScanAsync(server, from, to, StatementKind.Definition, _ddlAhead, cancellation);
     }
 }

@@ -21,14 +21,14 @@ internal static class TableRows
         Session session, CapturedTable table, IReadOnlyList<Column> columns, string clauses, CancellationToken cancellation)
     {
         var name = new TableName(table.SchemaName, table.Name);
-        var query = $"SELECT {string.Join(", ", columns.Select(Select))} FROM {name.Quoted} {clauses}";
+        var query = $"SELECT {string.Join(", ", columns.Select(BuildSelectExpression))} FROM {name.Quoted} {clauses}";
         return session.ReadAsync(query, DecodeValue, cancellation).Select(values => new SnapshotRow(table, values));
 
         string DecodeValue(int index, ReadOnlyMemory<byte> bytes) =>
             columns[index].IsBytes ? Convert.ToHexString(bytes.Span) : Encoding.UTF8.GetString(bytes.Span);
     }
 
-    private static string Select(Column column) => (column.Kind, Session.Quote(column.Name)) switch
+    private static string BuildSelectExpression(Column column) => (column.Kind, Session.Quote(column.Name)) switch
     {
         // The server would round a FLOAT to six digits, and a DOUBLE(M,D) to D. It writes the result of a product in full.
         (ColumnKind.Float or ColumnKind.Double, var name) => $"{name} * 1e0",

@@ -20,18 +20,18 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
     private ChangeStream? _stream;
 
     /// <summary>Where changes continue after a repeated snapshot; null to continue directly after the snapshot.</summary>
-    private Position? _behind;
+    private Position? _replayFrom;
 
     /// <summary>Whether the snapshot is followed by all changes since an earlier offset.</summary>
     private bool _isRepeated;
     private bool _hasSnapshot;
-    private Position? _rest;
-    private ulong _confirmed;
+    private Position? _lastIdlePosition;
+    private ulong _confirmedLsn;
 
     /// <summary>
     /// The slot's position when it was last found or created. Nothing older is confirmed, because some servers would move the slot back.
     /// </summary>
-    private ulong _start;
+    private ulong _slotStartLsn;
 
     private IReadOnlyDictionary<string, object?> Partition => _envelope.Partition;
 
@@ -53,7 +53,7 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
         _stream = null;
         await using (var connection = await server.OpenAsync(cancellation))
         {
-            if (await PrepareAsync(connection, cancellation))
+            if (await PrepareSlotAsync(connection, cancellation))
             {
                 var snapshot = new Snapshot(server, settings, _catalog, _envelope, context, progress);
                 var publication = HasChanges ? settings.Publication : null;
@@ -66,7 +66,7 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
                 }
 
                 _hasSnapshot = true;
-                _position = _behind ?? _position! with { IsComplete = true };
+                _position = _replayFrom ?? _position! with { IsComplete = true };
 
                 // The slot had no reader during the snapshot. If another connector has advanced it, the server would silently omit those changes.
                 // Fail, so that the next poll detects the gap.
@@ -108,12 +108,12 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
         }
 
         var idlePosition = _stream?.Advance((ulong)received);
-        if (idlePosition is null || idlePosition == _rest)
+        if (idlePosition is null || idlePosition == _lastIdlePosition)
         {
             return null;
         }
 
-        _rest = idlePosition;
+        _lastIdlePosition = idlePosition;
         return idlePosition.ToOffset();
     }
 
@@ -128,14 +128,14 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
     public ConnectException Explain(Exception error) => server.Explain(error, IsConnected);
 
     /// <summary>Notes that an offset with this position is stored, so the server may discard its log before it.</summary>
-    public void OnOffsetStored(Position stored) => _confirmed = Math.Max(_confirmed, stored.Commit);
+    public void OnOffsetStored(Position stored) => _confirmedLsn = Math.Max(_confirmedLsn, stored.Commit);
 
     /// <summary>Passes the confirmed position to the connection, which sends it to the server periodically.</summary>
     public void Confirm()
     {
-        if (_confirmed > _start)
+        if (_confirmedLsn > _slotStartLsn)
         {
-            _replication?.SetReplicationStatus(new(_confirmed));
+            _replication?.SetReplicationStatus(new(_confirmedLsn));
         }
     }
 
@@ -157,9 +157,9 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
 
     /// <summary>Makes sure that the server keeps its log for this connector from here on.</summary>
     /// <returns>Whether a snapshot must be read. The connection is then in the snapshot's transaction.</returns>
-    private async Task<bool> PrepareAsync(NpgsqlConnection connection, CancellationToken cancellation)
+    private async Task<bool> PrepareSlotAsync(NpgsqlConnection connection, CancellationToken cancellation)
     {
-        _behind = null;
+        _replayFrom = null;
         _isRepeated = false;
         var end = await Slots.FindEndOfLogAsync(connection, cancellation);
         if (!HasChanges)
@@ -211,11 +211,11 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
             "always" => startsOver || !_hasSnapshot,
             _ => startsOver,
         };
-        _start = slot?.Confirmed ?? 0;
+        _slotStartLsn = slot?.Confirmed ?? 0;
         if (missed is not null)
         {
             // Forget the confirmed position of a log that is gone: the new log may be at a lower position.
-            _confirmed = 0;
+            _confirmedLsn = 0;
         }
 
         if (slot is { IsLost: true })
@@ -231,9 +231,9 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
         else if (needsSnapshot || _position is null || missed is not null)
         {
             // Replay the changes since the earlier position after the snapshot, so that rows deleted meanwhile are also deleted in the topics.
-            _behind = startsOver ? null : _position;
+            _replayFrom = startsOver ? null : _position;
             _isRepeated = missed is null;
-            var start = _behind?.Commit ?? slot.Confirmed;
+            var start = _replayFrom?.Commit ?? slot.Confirmed;
             _position = new Position(start, start, IsSnapshot: needsSnapshot, IsComplete: !needsSnapshot);
             if (needsSnapshot)
             {
@@ -294,8 +294,8 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
         var mode = needsSnapshot ? LogicalSlotSnapshotInitMode.Export : LogicalSlotSnapshotInitMode.NoExport;
         var created = await replication.CreatePgOutputReplicationSlot(
             settings.Slot, slotSnapshotInitMode: mode, cancellationToken: cancellation);
-        _start = (ulong)created.ConsistentPoint;
-        _position = new Position(_start, _start, IsSnapshot: needsSnapshot, IsComplete: !needsSnapshot);
+        _slotStartLsn = (ulong)created.ConsistentPoint;
+        _position = new Position(_slotStartLsn, _slotStartLsn, IsSnapshot: needsSnapshot, IsComplete: !needsSnapshot);
         if (needsSnapshot)
         {
             await Snapshot.BeginAsync(connection, created.SnapshotName, cancellation);

@@ -15,9 +15,9 @@ internal sealed class ChangeStream(
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<uint, CapturedTable?> _tables = [];
-    private Position? _resume = from.Transaction is null || from.IsSnapshot ? null : from;
+    private Position? _resumePosition = from.Transaction is null || from.IsSnapshot ? null : from;
     private TransactionRecords _transaction = null!;
-    private int _count;
+    private int _changeCount;
     private bool _isWithinTransaction;
 
     /// <summary>The position after the last record that was returned.</summary>
@@ -86,7 +86,7 @@ internal sealed class ChangeStream(
                         yield return end;
                     }
 
-                    _resume = null;
+                    _resumePosition = null;
                     chunks.RecordCommit(xid);
                     await largeValues.DisposeAsync();
                     SetWithinTransaction(false);
@@ -102,11 +102,11 @@ internal sealed class ChangeStream(
 
                     break;
                 case InsertMessage or UpdateMessage or DeleteMessage or TruncateMessage:
-                    _count++;
-                    OnSkippedTruncate(message);
+                    _changeCount++;
+                    ReportSkippedTruncate(message);
                     var isDelivered = IsAlreadyDelivered(message);
-                    var next = new Position(Position.Commit, (ulong)message.WalStart, xid, _count, timeUs);
-                    var changes = await RowChange.ReadAsync(message, Find, cancellation);
+                    var next = new Position(Position.Commit, (ulong)message.WalStart, xid, _changeCount, timeUs);
+                    var changes = await RowChange.ReadAsync(message, FindCapturedTable, cancellation);
                     var newChanges = isDelivered ? [] : changes;
                     foreach (var change in newChanges)
                     {
@@ -119,7 +119,7 @@ internal sealed class ChangeStream(
                     }
 
                     // The records of a known change are made and dropped, so that the later ones have their right places in the transaction.
-                    var records = RecordsOf(changes, new Origin("false", xid, next.Lsn, Position.Commit, timeUs));
+                    var records = CreateRecords(changes, new Origin("false", xid, next.Lsn, Position.Commit, timeUs));
                     if (isDelivered)
                     {
                         break;
@@ -152,33 +152,33 @@ internal sealed class ChangeStream(
 
     private void BeginTransaction(uint xid, ulong finalLsn, long timeUs)
     {
-        _count = 0;
+        _changeCount = 0;
         var id = string.Create(CultureInfo.InvariantCulture, $"{xid}:{finalLsn}");
         _transaction = new TransactionRecords(settings, envelope, id, timeUs);
-        if (_resume?.Transaction != xid)
+        if (_resumePosition?.Transaction != xid)
         {
-            _resume = null;
+            _resumePosition = null;
         }
     }
 
     private bool IsAlreadyDelivered(PgOutputReplicationMessage message)
     {
-        if (_resume is null)
+        if (_resumePosition is null)
         {
             return false;
         }
 
-        if (_resume.Count is { } deliveredCount)
+        if (_resumePosition.Count is { } deliveredCount)
         {
-            return _count <= deliveredCount;
+            return _changeCount <= deliveredCount;
         }
 
         // Several rows may share one log position. An offset from Debezium does not say how many of them were read, so
         // they are all sent again.
-        return (ulong)message.WalStart < _resume.Lsn;
+        return (ulong)message.WalStart < _resumePosition.Lsn;
     }
 
-    private void OnSkippedTruncate(PgOutputReplicationMessage message)
+    private void ReportSkippedTruncate(PgOutputReplicationMessage message)
     {
         if (message is TruncateMessage truncate && settings.Skips("t"))
         {
@@ -195,7 +195,7 @@ internal sealed class ChangeStream(
         }
     }
 
-    private List<SourceRecord> RecordsOf(IReadOnlyList<RowChange> changes, Origin origin)
+    private List<SourceRecord> CreateRecords(IReadOnlyList<RowChange> changes, Origin origin)
     {
         var offset = Position.ToOffset();
         var records = new List<SourceRecord>();
@@ -209,6 +209,6 @@ internal sealed class ChangeStream(
     }
 
     /// <returns>Null for a table or a change that is left out.</returns>
-    private CapturedTable? Find(RelationMessage relation, string operation) =>
+    private CapturedTable? FindCapturedTable(RelationMessage relation, string operation) =>
         settings.Skips(operation) ? null : _tables.GetValueOrDefault(relation.RelationId);
 }

@@ -15,7 +15,7 @@ internal sealed class ChunkSource(
     private const int VisibilityTries = 10;
 
     /// <summary>Locks time out quickly, because streaming pauses during a query, and a migration may hold its lock for long.</summary>
-    private const string Begin = "BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; SET LOCAL lock_timeout = 500; SET LOCAL row_security = off";
+    private const string BeginSql = "BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; SET LOCAL lock_timeout = 500; SET LOCAL row_security = off";
 
     private readonly Lock _lock = new();
 
@@ -57,24 +57,24 @@ internal sealed class ChunkSource(
         {
             await using var connection = await server.OpenAsync(cancellation);
             var tables = await StoredTable.ListAsync(connection, settings, settings.Publication, cancellation);
-            if (!tables.TrueForAll(table => _barriers.ContainsKey(BarrierKeyOf(table))))
+            if (!tables.TrueForAll(table => _barriers.ContainsKey(GetBarrierKey(table))))
             {
                 // A table that is published during the query is listed without its entry. With that id it would be read twice.
                 tables = await StoredTable.ListAsync(connection, settings, settings.Publication, cancellation);
             }
 
             var visibility = await Visibility.ReadAsync(connection, cancellation);
-            SeesAllCommits(visibility);
-            var barrierKeys = tables.Select(BarrierKeyOf).Distinct();
+            PruneVisibleCommits(visibility);
+            var barrierKeys = tables.Select(GetBarrierKey).Distinct();
             _barriers = barrierKeys.ToDictionary(key => key, key => _barriers.GetValueOrDefault(key, visibility.Next));
-            var removed = _listed.SelectMany(parts => parts).ExceptBy(_barriers.Keys, BarrierKeyOf);
+            var removed = _listed.SelectMany(parts => parts).ExceptBy(_barriers.Keys, GetBarrierKey);
             notes.Report([.. removed.Select(table => $"{table}")]);
             _listed = tables.ToLookup(table => table.Oid);
             return tables;
         }
         catch (Exception e) when (Server.IsServerError(e))
         {
-            throw Delay(e);
+            throw CreateDelayedException(e);
         }
     }
 
@@ -82,7 +82,7 @@ internal sealed class ChunkSource(
     {
         await using var rows = ReadRowsAsync(query, cancellation).GetAsyncEnumerator(cancellation);
         var hasRows = false;
-        while (await MoveAsync(rows))
+        while (await MoveNextOrDelayAsync(rows))
         {
             hasRows = true;
             yield return rows.Current;
@@ -123,14 +123,14 @@ internal sealed class ChunkSource(
         _connection ??= await server.OpenAsync(cancellation);
         var connection = _connection;
         await CheckLowWatermarkAsync(connection, stored, cancellation);
-        await Slots.RunAsync(connection, Begin, cancellation);
+        await Slots.RunAsync(connection, BeginSql, cancellation);
         try
         {
             await RowQuery.LockAsync(connection, stored, cancellation);
             var (table, columns) = await catalog.DescribeAsync(connection, stored, cancellation);
-            var key = Column.KeyOf(columns);
+            var key = Column.GetKeyColumns(columns);
             var hasSameKey = (stored.KeyOrder ?? "") == string.Join(',', key.Select(column => column.Signature));
-            if (!await IsStillThereAsync(connection, stored, cancellation) || !hasSameKey)
+            if (!await IsSameTableAsync(connection, stored, cancellation) || !hasSameKey)
             {
                 throw new SnapshotDelayedException("the table has just been altered");
             }
@@ -157,7 +157,7 @@ internal sealed class ChunkSource(
 
     private async Task CheckLowWatermarkAsync(NpgsqlConnection connection, StoredTable table, CancellationToken cancellation)
     {
-        if (!_barriers.TryGetValue(BarrierKeyOf(table), out var barrier))
+        if (!_barriers.TryGetValue(GetBarrierKey(table), out var barrier))
         {
             throw new SnapshotDelayedException("the table has left the publication");
         }
@@ -168,12 +168,12 @@ internal sealed class ChunkSource(
             throw new SnapshotDelayedException($"the transaction {(uint)visibility.Oldest} must end first (backend_xid in pg_stat_activity)");
         }
 
-        if (SeesAllCommits(visibility))
+        if (PruneVisibleCommits(visibility))
         {
             return;
         }
 
-        var becameVisible = await Visibility.WaitAsync(connection, SeesAllCommits, VisibilityTries, cancellation);
+        var becameVisible = await Visibility.WaitAsync(connection, PruneVisibleCommits, VisibilityTries, cancellation);
         if (!becameVisible)
         {
             throw new SnapshotDelayedException("queries do not see a committed transaction yet. It may be waiting for a synchronous standby");
@@ -181,7 +181,7 @@ internal sealed class ChunkSource(
     }
 
     /// <summary>Whether the names still belong to the tables that were listed.</summary>
-    private static async Task<bool> IsStillThereAsync(NpgsqlConnection connection, StoredTable table, CancellationToken cancellation)
+    private static async Task<bool> IsSameTableAsync(NpgsqlConnection connection, StoredTable table, CancellationToken cancellation)
     {
         const string Only = "ONLY ";
         var name = table.From.StartsWith(Only, StringComparison.Ordinal) ? table.From[Only.Length..] : table.From;
@@ -193,7 +193,7 @@ internal sealed class ChunkSource(
     }
 
     /// <returns>Whether queries see all delivered commits.</returns>
-    private bool SeesAllCommits(Visibility visibility)
+    private bool PruneVisibleCommits(Visibility visibility)
     {
         lock (_lock)
         {
@@ -202,7 +202,7 @@ internal sealed class ChunkSource(
         }
     }
 
-    private async ValueTask<bool> MoveAsync(IAsyncEnumerator<SnapshotRow> rows)
+    private async ValueTask<bool> MoveNextOrDelayAsync(IAsyncEnumerator<SnapshotRow> rows)
     {
         try
         {
@@ -211,13 +211,13 @@ internal sealed class ChunkSource(
         catch (Exception e) when (Server.IsServerError(e))
         {
             await DisposeAsync();
-            throw Delay(e);
+            throw CreateDelayedException(e);
         }
     }
 
-    private static string BarrierKeyOf(StoredTable table) => $"{table.Id} {table}";
+    private static string GetBarrierKey(StoredTable table) => $"{table.Id} {table}";
 
-    private static SnapshotDelayedException Delay(Exception error)
+    private static SnapshotDelayedException CreateDelayedException(Exception error)
     {
         var message = (error as PostgresException)?.MessageText ?? error.Message;
         return new SnapshotDelayedException(message.TrimEnd('.'), error)

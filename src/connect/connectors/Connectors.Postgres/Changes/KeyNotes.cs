@@ -17,7 +17,7 @@ internal sealed class KeyNotes(IPluginContext context)
         {
             sentences.Add(
                 "Records have no key where the server does not send all columns of the key, because they are generated or not published: "
-                + $"{Join(withPartialKey.Select(table => $"{table} ({table.UnsentKeyColumns})"))}.");
+                + $"{FormatNames(withPartialKey.Select(table => $"{table} ({table.UnsentKeyColumns})"))}.");
         }
 
         if (lacksIdentity)
@@ -30,7 +30,7 @@ internal sealed class KeyNotes(IPluginContext context)
         if (deferrable.Count > 0)
         {
             sentences.Add(
-                $"The key is DEFERRABLE in {Join(deferrable.Select(table => $"{table}"))}. If two rows share a key within a transaction, "
+                $"The key is DEFERRABLE in {FormatNames(deferrable.Select(table => $"{table}"))}. If two rows share a key within a transaction, "
                 + "the last record of that key may delete the row that remains.");
         }
 
@@ -51,5 +51,5 @@ internal sealed class KeyNotes(IPluginContext context)
         }
     }
 
-    private static string Join(IEnumerable<string> names) => new NameList().Add(names);
+    private static string FormatNames(IEnumerable<string> names) => new NameList().Add(names);
 }

@@ -28,11 +28,11 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
         {
             if (!_isVisible)
             {
-                Report(table, "queries do not see its transaction yet");
+                ReportMissingValues(table, "queries do not see its transaction yet");
             }
-            else if (await ReadAsync(_connection, relation, table, values, cancellation) is { } reason)
+            else if (await ReadMissingValuesAsync(_connection, relation, table, values, cancellation) is { } reason)
             {
-                Report(table, reason);
+                ReportMissingValues(table, reason);
             }
         }
         catch (PostgresException e) when (RowQuery.IsMissing(e))
@@ -41,7 +41,7 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
         }
         catch (PostgresException e) when (!Server.IsTransient(e))
         {
-            Report(table, e.MessageText);
+            ReportMissingValues(table, e.MessageText);
         }
     }
 
@@ -56,7 +56,7 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
     }
 
     /// <returns>Why values stay unavailable, if they do although the row may still exist.</returns>
-    private static async Task<string?> ReadAsync(
+    private static async Task<string?> ReadMissingValuesAsync(
         NpgsqlConnection connection, RelationMessage relation, CapturedTable table, string?[] values, CancellationToken cancellation)
     {
         await using var command = new NpgsqlCommand(
@@ -68,7 +68,7 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
         }
 
         var currentColumns = await TableCatalog.FindColumnsAsync(connection, relation.RelationId, relation.Namespace, relation.RelationName, cancellation);
-        var key = Column.KeyOf(currentColumns);
+        var key = Column.GetKeyColumns(currentColumns);
         var keyValues = table.KeyValuesOf(values);
         if (key.Count != keyValues.Length)
         {
@@ -108,7 +108,7 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
         return hasAlteredColumn ? "their column has been altered since" : null;
     }
 
-    private void Report(CapturedTable table, string reason) => context.ReportStatus(
+    private void ReportMissingValues(CapturedTable table, string reason) => context.ReportStatus(
         "large values",
         $"A row of {table.SchemaName}.{table.Name} got a new key, and its record lacks large values: {reason}. "
         + "With REPLICA IDENTITY FULL the server sends them.");

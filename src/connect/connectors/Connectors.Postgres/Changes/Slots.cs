@@ -118,7 +118,7 @@ internal static class Slots
                 {
                     await RunAsync(connection, $"CREATE PUBLICATION {publication} FOR TABLE {names}{options}", cancellation);
                 }
-                else if (!tables.SetEquals(await PublishedAsync(connection, settings.Publication, cancellation)))
+                else if (!tables.SetEquals(await ListPublishedTablesAsync(connection, settings.Publication, cancellation)))
                 {
                     await RunAsync(connection, $"ALTER PUBLICATION {publication} SET TABLE {names}", cancellation);
                 }
@@ -127,7 +127,7 @@ internal static class Slots
         }
     }
 
-    private static async Task<HashSet<(string Schema, string Name)>> PublishedAsync(
+    private static async Task<HashSet<(string Schema, string Name)>> ListPublishedTablesAsync(
         NpgsqlConnection connection, string publication, CancellationToken cancellation)
     {
         await using var command = new NpgsqlCommand(PublicationTables, connection) { Parameters = { new NpgsqlParameter { Value = publication } } };

@@ -15,7 +15,7 @@ internal sealed class Snapshot(
     private const string Subject = "snapshot";
 
     /// <summary>The names, files and columns of two tables.</summary>
-    private const string Definition = $"""
+    private const string DefinitionSql = $"""
         SELECT string_agg(concat_ws(' ', n.nspname, c.relname, c.relfilenode, a.attname, {TableCatalog.Signature}), ',' ORDER BY c.oid, a.attnum)
         FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid
         WHERE c.oid IN ($1::oid, $2::oid)
@@ -124,12 +124,12 @@ internal sealed class Snapshot(
                     yield return new SnapshotRow(described.Value.Table, values);
                 }
 
-                await ReleaseAsync(connection, cancellation);
+                await ReleaseTableLockAsync(connection, cancellation);
             }
             else if (!hasChanges)
             {
-                await ReleaseAsync(connection, cancellation);
-                await foreach (var row in ReadCurrentAsync(current, table, cancellation))
+                await ReleaseTableLockAsync(connection, cancellation);
+                await foreach (var row in ReadAlteredTableAsync(current, table, cancellation))
                 {
                     yield return row;
                 }
@@ -137,13 +137,13 @@ internal sealed class Snapshot(
             else
             {
                 progress.Forget(table);
-                await ReleaseAsync(connection, cancellation);
+                await ReleaseTableLockAsync(connection, cancellation);
             }
         }
     }
 
     /// <summary>Reads an altered table as it is now: under its new name, or the table that has taken its name.</summary>
-    private async IAsyncEnumerable<SnapshotRow> ReadCurrentAsync(
+    private async IAsyncEnumerable<SnapshotRow> ReadAlteredTableAsync(
         NpgsqlConnection connection, StoredTable altered, [EnumeratorCancellation] CancellationToken cancellation)
     {
         await Slots.RunAsync(connection, "BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; SET LOCAL row_security = off", cancellation);
@@ -183,7 +183,7 @@ internal sealed class Snapshot(
     }
 
     /// <summary>Releases the lock of the table whose turn it was.</summary>
-    private static Task ReleaseAsync(NpgsqlConnection connection, CancellationToken cancellation) =>
+    private static Task ReleaseTableLockAsync(NpgsqlConnection connection, CancellationToken cancellation) =>
         Slots.RunAsync(connection, "ROLLBACK TO turn", cancellation);
 
     private static async Task<bool> HasSameDefinitionAsync(
@@ -196,7 +196,7 @@ internal sealed class Snapshot(
 
     private static async Task<string?> FindDefinitionAsync(NpgsqlConnection connection, StoredTable table, CancellationToken cancellation)
     {
-        await using var command = new NpgsqlCommand(Definition, connection)
+        await using var command = new NpgsqlCommand(DefinitionSql, connection)
         {
             Parameters = { new NpgsqlParameter { Value = (long)table.Oid }, new NpgsqlParameter { Value = (long)table.StorageOid } }
         };

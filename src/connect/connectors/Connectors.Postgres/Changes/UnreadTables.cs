@@ -31,7 +31,7 @@ internal sealed class UnreadTables(Server server, CaptureSettings settings, IPlu
                 // A reported failure stays until a successful listing clears it.
                 if (_reported is not { IsFailure: true })
                 {
-                    Report($"The tables of the publication {settings.Publication} cannot be listed: {e.Message}", isFailure: false);
+                    ReportIfChanged($"The tables of the publication {settings.Publication} cannot be listed: {e.Message}", isFailure: false);
                 }
             }
         }
@@ -70,10 +70,10 @@ internal sealed class UnreadTables(Server server, CaptureSettings settings, IPlu
             message = $"Nothing is read: {place} has none of the connector's tables.{fix}";
         }
 
-        Report(message, isFailure);
+        ReportIfChanged(message, isFailure);
     }
 
-    private void Report(string? sentence, bool isFailure)
+    private void ReportIfChanged(string? sentence, bool isFailure)
     {
         if (_reported == (sentence, isFailure))
         {

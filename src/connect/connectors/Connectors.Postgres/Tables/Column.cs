@@ -16,6 +16,6 @@ internal sealed record Column(string Name, uint Type, int Modifier, bool IsNeede
     public string Signature { get; init; } = "";
 
     /// <summary>The columns of the key, in its order.</summary>
-    public static List<Column> KeyOf(IEnumerable<Column> columns) =>
+    public static List<Column> GetKeyColumns(IEnumerable<Column> columns) =>
         [.. columns.Where(column => column.KeyPosition is not null).OrderBy(column => column.KeyPosition)];
 }

@@ -5,8 +5,8 @@ namespace Milena.Connectors.Postgres;
 /// <summary>Reads column defaults that are constants. Other defaults are not evaluated, because they may call user-defined functions.</summary>
 internal static partial class ColumnDefault
 {
-    private static readonly string[] Numbers = ["smallint", "integer", "bigint", "numeric"];
-    private static readonly string[] Texts = ["text", "character varying", "bpchar"];
+    private static readonly string[] ExactNumberTypes = ["smallint", "integer", "bigint", "numeric"];
+    private static readonly string[] TextTypes = ["text", "character varying", "bpchar"];
 
     /// <param name="expression">As the server writes it: <c>5</c>, <c>true</c>, <c>'new'::text</c>.</param>
     /// <param name="type">The column's type, as the server writes it.</param>
@@ -36,12 +36,12 @@ internal static partial class ColumnDefault
 
     private static bool IsCompatible(string constantType, string columnType)
     {
-        if (Numbers.Contains(constantType))
+        if (ExactNumberTypes.Contains(constantType))
         {
-            return Numbers.Contains(columnType) || columnType is "real" or "double precision";
+            return ExactNumberTypes.Contains(columnType) || columnType is "real" or "double precision";
         }
 
-        return Texts.Contains(constantType) ? Texts.Contains(columnType) : constantType == columnType;
+        return TextTypes.Contains(constantType) ? TextTypes.Contains(columnType) : constantType == columnType;
     }
 
     [GeneratedRegex(@"^(?:true|false|-?\d+(?:\.\d+)?|'(?<text>(?:[^']|'')*)'::(?<type>[^':]+))$")]

@@ -21,33 +21,33 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
     private readonly bool _hasNumericIntervals = settings.HasNumericIntervals;
 
     /// <param name="modifier">The length or precision of the column; -1 for none.</param>
-    public ColumnType Of(IReadOnlyDictionary<uint, DatabaseType> types, uint number, int modifier)
+    public ColumnType ResolveType(IReadOnlyDictionary<uint, DatabaseType> types, uint number, int modifier)
     {
         if (!types.TryGetValue(number, out var type))
         {
             // The type was dropped after the change was made, as when the column got another type.
-            return Text(Schema.String);
+            return CreateStringType(Schema.String);
         }
 
         if (type.Base != 0)
         {
-            return Of(types, type.Base, type.BaseModifier);
+            return ResolveType(types, type.Base, type.BaseModifier);
         }
 
         if (type.Element != 0)
         {
-            return ArrayOf(Of(types, type.Element, modifier));
+            return CreateArrayType(ResolveType(types, type.Element, modifier));
         }
 
         if (type.Labels.Count > 0)
         {
-            return Text(Named(Schema.String, "io.debezium.data.Enum", ("allowed", string.Join(',', type.Labels))));
+            return CreateStringType(Named(Schema.String, "io.debezium.data.Enum", ("allowed", string.Join(',', type.Labels))));
         }
 
-        return Of(type.Name, modifier);
+        return CreateTypeByName(type.Name, modifier);
     }
 
-    private ColumnType Of(string name, int modifier) => name switch
+    private ColumnType CreateTypeByName(string name, int modifier) => name switch
     {
         "bool" => new ColumnType(Schema.Boolean, text => text == "t", false),
         "int2" => new ColumnType(Schema.Int16, text => short.Parse(text, CultureInfo.InvariantCulture), (short)0),
@@ -55,23 +55,23 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
         "int8" or "oid" => new ColumnType(Schema.Int64, text => long.Parse(text, CultureInfo.InvariantCulture), 0L),
         "float4" => new ColumnType(Schema.Float32, text => float.Parse(text, CultureInfo.InvariantCulture), 0f),
         "float8" => new ColumnType(Schema.Float64, text => ReadDouble(text), 0d),
-        "numeric" => Numeric(modifier),
+        "numeric" => CreateNumericType(modifier),
         "money" => Decimal(2, null, text => text.Replace("$", "", StringComparison.Ordinal).Replace(",", "", StringComparison.Ordinal)),
-        "json" or "jsonb" => Text(Named(Schema.String, "io.debezium.data.Json")),
+        "json" or "jsonb" => CreateStringType(Named(Schema.String, "io.debezium.data.Json")),
         "hstore" => new ColumnType(Named(Schema.String, "io.debezium.data.Json"), HstoreText.ToJson, "{}", _unavailable),
-        "xml" => Text(Named(Schema.String, "io.debezium.data.Xml")),
-        "uuid" => Text(Named(Schema.String, "io.debezium.data.Uuid")),
-        "ltree" => Text(Named(Schema.String, "io.debezium.data.Ltree")),
+        "xml" => CreateStringType(Named(Schema.String, "io.debezium.data.Xml")),
+        "uuid" => CreateStringType(Named(Schema.String, "io.debezium.data.Uuid")),
+        "ltree" => CreateStringType(Named(Schema.String, "io.debezium.data.Ltree")),
         "bytea" => Binary(ReadBytes, Encoding.UTF8.GetBytes(_unavailable)),
         "bit" when modifier == 1 => new ColumnType(Schema.Boolean, text => text == "1", false),
         "bit" or "varbit" => CreateBitsType(modifier),
         "point" => new ColumnType(Point, ReadPoint, PointOf(0, 0)),
         "date" or "time" or "timestamp" => Time(name, modifier),
-        "timetz" => new ColumnType(Named(Schema.String, "io.debezium.time.ZonedTime"), SpanText.ZonedTime, "00:00:00Z"),
+        "timetz" => new ColumnType(Named(Schema.String, "io.debezium.time.ZonedTime"), SpanText.ConvertZonedTimeToUtc, "00:00:00Z"),
         "timestamptz" => new ColumnType(Named(Schema.String, "io.debezium.time.ZonedTimestamp"), TimeText.ZonedTimestamp, "1970-01-01T00:00:00Z"),
         "interval" when _hasNumericIntervals => new ColumnType(Named(Schema.Int64, "io.debezium.time.MicroDuration"), ReadDuration, 0L),
         "interval" => new ColumnType(Named(Schema.String, "io.debezium.time.Interval"), WriteInterval, "P0Y0M0DT0H0M0S"),
-        _ => Text(Schema.String),
+        _ => CreateStringType(Schema.String),
     };
 
     private static ColumnType CreateBitsType(int modifier)
@@ -82,12 +82,12 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
         return new ColumnType(schema, ReadBits, Array.Empty<byte>());
     }
 
-    private ColumnType Text(Schema schema) => new(schema, text => text, "", _unavailable);
+    private ColumnType CreateStringType(Schema schema) => new(schema, text => text, "", _unavailable);
 
     /// <summary>
     /// The type of an array, whose elements may always be null. In arrays of numbers, the placeholder becomes its character codes, as in Debezium.
     /// </summary>
-    private ColumnType ArrayOf(ColumnType element)
+    private ColumnType CreateArrayType(ColumnType element)
     {
         object?[]? unavailable = element.Schema.Type switch
         {
@@ -106,7 +106,7 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
             Array.Empty<object?>(), unavailable);
     }
 
-    private ColumnType Numeric(int modifier)
+    private ColumnType CreateNumericType(int modifier)
     {
         if (modifier == NoModifier)
         {
@@ -115,8 +115,8 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
                 return Decimal(0, null, text => text);
             }
 
-            var zero = VariableOf(new BigDecimal(0, 0));
-            return new ColumnType(VariableDecimal, text => VariableOf(ReadDecimal(text)), zero);
+            var zero = ToVariableScaleDecimal(new BigDecimal(0, 0));
+            return new ColumnType(VariableDecimal, text => ToVariableScaleDecimal(ReadDecimal(text)), zero);
         }
 
         // Bits   Field
@@ -129,7 +129,7 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
         return Decimal(scale, precision, text => text);
     }
 
-    private static Struct VariableOf(BigDecimal value) =>
+    private static Struct ToVariableScaleDecimal(BigDecimal value) =>
         new(VariableDecimal) { ["scale"] = value.Scale, ["value"] = value.Unscaled.ToByteArray(isBigEndian: true) };
 
     /// <summary>Reads bytes in the hexadecimal format, such as <c>\x0aff</c>.</summary>
@@ -156,7 +156,7 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
 
     private static object ReadDuration(string text)
     {
-        var (years, months, days, hours, minutes, seconds) = SpanText.Interval(text);
+        var (years, months, days, hours, minutes, seconds) = SpanText.ParseInterval(text);
         var totalMonths = (years * 12m) + months;
         var totalDays = (totalMonths * DaysPerMonth) + days;
         var totalHours = (totalDays * 24) + hours;
@@ -174,7 +174,7 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
 
     private static object WriteInterval(string text)
     {
-        var (years, months, days, hours, minutes, seconds) = SpanText.Interval(text);
+        var (years, months, days, hours, minutes, seconds) = SpanText.ParseInterval(text);
         return string.Create(CultureInfo.InvariantCulture, $"P{years}Y{months}M{days}DT{hours}H{minutes}M{seconds}S");
     }
 }

@@ -7,7 +7,7 @@ namespace Milena.Connectors.Postgres;
 /// <summary>Converts a value of the hstore extension to JSON: <c>"a"=>"1", "b"=>NULL</c> becomes <c>{"a":"1","b":null}</c>.</summary>
 internal static partial class HstoreText
 {
-    private static readonly JsonSerializerOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions RelaxedEscaping = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     public static string ToJson(string text)
     {
@@ -19,7 +19,7 @@ internal static partial class HstoreText
             entries.Add(key, value);
         }
 
-        return JsonSerializer.Serialize(entries, Plain);
+        return JsonSerializer.Serialize(entries, RelaxedEscaping);
     }
 
     private static string Unescape(string text) => Escape().Replace(text, "$1");

@@ -27,7 +27,7 @@ internal sealed class RowQuery(string from, IReadOnlyList<Column> columns, strin
         if (values is not null)
         {
             var parameters = key.Select((column, index) => $"${_parameters.Count + index + 1}::{column.BaseType}");
-            _conditions.Add($"({string.Join(", ", key.Select(OperandOf))}) {comparison} ({string.Join(", ", parameters)})");
+            _conditions.Add($"({string.Join(", ", key.Select(CastToBaseType))}) {comparison} ({string.Join(", ", parameters)})");
             _parameters.AddRange(values);
         }
 
@@ -41,7 +41,7 @@ internal sealed class RowQuery(string from, IReadOnlyList<Column> columns, strin
     public RowQuery Take(IReadOnlyList<Column> key, bool isDescending, int count)
     {
         var comparison = isDescending ? '>' : '<';
-        var sortKeys = key.Select(column => $"{OperandOf(column)} USING {comparison}");
+        var sortKeys = key.Select(column => $"{CastToBaseType(column)} USING {comparison}");
         _order = $" ORDER BY {string.Join(", ", sortKeys)} LIMIT {count}";
         return this;
     }
@@ -70,5 +70,5 @@ internal sealed class RowQuery(string from, IReadOnlyList<Column> columns, strin
     }
 
     /// <summary>A domain over an enumeration has no operators, but its base type has.</summary>
-    private static string OperandOf(Column column) => $"{Slots.Quote(column.Name)}::{column.BaseType}";
+    private static string CastToBaseType(Column column) => $"{Slots.Quote(column.Name)}::{column.BaseType}";
 }

@@ -7,10 +7,10 @@ namespace Milena.Connectors.Postgres;
 internal static partial class SpanText
 {
     /// <summary>Converts a time with a zone to UTC: <c>03:04:05.5+02</c> becomes <c>01:04:05.5Z</c>.</summary>
-    public static string ZonedTime(string text)
+    public static string ConvertZonedTimeToUtc(string text)
     {
         var zone = text.LastIndexOfAny(['+', '-']);
-        var parts = text[(zone + 1)..].Split(':').Select(part => Number(part)).ToList();
+        var parts = text[(zone + 1)..].Split(':').Select(part => ParseNumber(part)).ToList();
         var offsetSeconds = (parts[0] * 3600) + (parts.ElementAtOrDefault(1) * 60) + parts.ElementAtOrDefault(2);
         var sign = text[zone] == '-' ? -1 : 1;
         var offsetMicros = sign * offsetSeconds * TimeSpan.MicrosecondsPerSecond;
@@ -25,7 +25,7 @@ internal static partial class SpanText
     }
 
     /// <summary>The parts of an interval such as <c>P1Y2M3DT4H5M6.7S</c>. Each may be negative.</summary>
-    public static (int Years, int Months, int Days, long Hours, int Minutes, decimal Seconds) Interval(string text)
+    public static (int Years, int Months, int Days, long Hours, int Minutes, decimal Seconds) ParseInterval(string text)
     {
         var match = IntervalParts().Match(text);
         if (!match.Success)
@@ -43,7 +43,7 @@ internal static partial class SpanText
         }
     }
 
-    private static int Number(ReadOnlySpan<char> text) => int.Parse(text, NumberStyles.None, CultureInfo.InvariantCulture);
+    private static int ParseNumber(ReadOnlySpan<char> text) => int.Parse(text, NumberStyles.None, CultureInfo.InvariantCulture);
 
     [GeneratedRegex(@"^P(?:(-?\d+)Y)?(?:(-?\d+)M)?(?:(-?\d+)D)?(?:T(?:(-?\d+)H)?(?:(-?\d+)M)?(?:(-?[\d.]+)S)?)?$")]
     private static partial Regex IntervalParts();

@@ -91,7 +91,7 @@ internal sealed record StoredTable(string Schema, string Name, string Id, uint O
     public bool HasFullIdentity { get; init; }
 
     /// <summary>Whether the server sends a column with the changes.</summary>
-    public bool Sends(Column column)
+    public bool IsPublished(Column column)
     {
         if (ColumnList is not null)
         {

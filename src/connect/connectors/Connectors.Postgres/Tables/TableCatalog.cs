@@ -88,9 +88,9 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
     {
         var all = await FindColumnsAsync(connection, table.Oid, table.Schema, table.Name, cancellation);
         // A part of a key would give different rows the same key.
-        var hasKey = Column.KeyOf(all).TrueForAll(table.Sends);
-        var columns = all.Where(table.Sends).Select(column => hasKey ? column : column with { KeyPosition = null }).ToList();
-        return (await MakeAsync(connection, table.Schema, table.Name, columns, cancellation), columns);
+        var hasKey = Column.GetKeyColumns(all).TrueForAll(table.IsPublished);
+        var columns = all.Where(table.IsPublished).Select(column => hasKey ? column : column with { KeyPosition = null }).ToList();
+        return (await CreateCapturedTableAsync(connection, table.Schema, table.Name, columns, cancellation), columns);
     }
 
     /// <summary>Describes a table as the server sends its rows. Nullability and defaults come from the current definition.</summary>
@@ -107,7 +107,7 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
         var columnList = await FindColumnListAsync(connection, relation.RelationId, cancellation);
         var keys = FindKeys(relation, currentColumns, IsLeftOut);
         var columns = relation.Columns.Select(sent => DescribeSentColumn(sent, currentColumns, keys)).ToList();
-        return await MakeAsync(connection, relation.Namespace, relation.RelationName, columns, cancellation);
+        return await CreateCapturedTableAsync(connection, relation.Namespace, relation.RelationName, columns, cancellation);
 
         bool IsLeftOut(Column column)
         {
@@ -264,7 +264,7 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
         return await command.ExecuteScalarAsync(cancellation) as short[];
     }
 
-    private async Task<CapturedTable> MakeAsync(
+    private async Task<CapturedTable> CreateCapturedTableAsync(
         NpgsqlConnection connection, string schema, string table, IReadOnlyList<Column> columns, CancellationToken cancellation)
     {
         if (!columns.All(column => _types.ContainsKey(column.Type)))
@@ -275,7 +275,7 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
         var captured = new List<CapturedColumn>();
         foreach (var (index, column) in columns.Index())
         {
-            var type = _columnTypes.Of(_types, column.Type, column.Modifier);
+            var type = _columnTypes.ResolveType(_types, column.Type, column.Modifier);
             captured.Add(new CapturedColumn(column.Name, index, type, !column.IsNeeded, column.Default));
         }
 

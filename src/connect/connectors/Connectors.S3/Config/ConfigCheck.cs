@@ -18,7 +18,7 @@ internal static class ConfigCheck
         }
 
         if (config.GetString(kind.Compression) != "none"
-            && SinkConfig.ClassName(config.GetString(FormatConfig.Values)) is FormatConfig.Avro or FormatConfig.Parquet)
+            && SinkConfig.GetSimpleClassName(config.GetString(FormatConfig.Values)) is FormatConfig.Avro or FormatConfig.Parquet)
         {
             yield return new ConfigProblem(
                 kind.Compression,

@@ -22,7 +22,7 @@ internal static class PartitionConfig
 
     private const string Group = "Partitioner";
 
-    private static readonly Func<object, string?> IsExtractor = SinkConfig.OneOf(
+    private static readonly Func<object, string?> ExtractorValidator = SinkConfig.OneOf(
         "Wallclock", "Record", "RecordField", "WallclockTimestampExtractor", "RecordTimestampExtractor", "RecordFieldTimestampExtractor");
 
     public static IEnumerable<ConfigKey> Keys() =>
@@ -37,17 +37,17 @@ internal static class PartitionConfig
         },
         new(Fields, ConfigType.List, "The fields of the FieldPartitioner. A dot leads into a field: address.city")
         {
-            Group = Group, IsVisible = config => KindOf(config) == ByField
+            Group = Group, IsVisible = config => GetPartitionerName(config) == ByField
         },
         new(Duration, ConfigType.Long, "How much time goes into one folder, for the TimeBasedPartitioner. -1 for what path.format tells apart.")
         {
-            Default = "-1", Group = Group, IsVisible = config => KindOf(config) == ByTime
+            Default = "-1", Group = Group, IsVisible = config => GetPartitionerName(config) == ByTime
         },
         new(
             PathFormat, ConfigType.String,
             "The folders of the TimeBasedPartitioner, in Java's letters for dates: 'year'=YYYY/'month'=MM/'day'=dd/'hour'=HH")
         {
-            Group = Group, FindProblem = FindFormatProblem, IsVisible = config => KindOf(config) == ByTime
+            Group = Group, FindProblem = FindFormatProblem, IsVisible = config => GetPartitionerName(config) == ByTime
         },
         new(Locale, ConfigType.String, "The language of months and weekdays in path.format: English.")
         {
@@ -60,7 +60,7 @@ internal static class PartitionConfig
         },
         new(Extractor, ConfigType.String, "The time of a record: Wallclock takes the time of writing, Record the record's own, RecordField a field.")
         {
-            Default = "Wallclock", Group = Group, FindProblem = IsExtractor
+            Default = "Wallclock", Group = Group, FindProblem = ExtractorValidator
         },
         new(
             TimeField, ConfigType.String,
@@ -70,9 +70,9 @@ internal static class PartitionConfig
         },
     ];
 
-    public static string KindOf(ConfigValues config) => SinkConfig.ClassName(config.Find(Partitioner) ?? ByDefault);
+    public static string GetPartitionerName(ConfigValues config) => SinkConfig.GetSimpleClassName(config.Find(Partitioner) ?? ByDefault);
 
-    public static bool IsByTime(ConfigValues config) => KindOf(config) is ByTime or ByDay or ByHour;
+    public static bool IsByTime(ConfigValues config) => GetPartitionerName(config) is ByTime or ByDay or ByHour;
 
     private static string? FindFormatProblem(object value)
     {

@@ -6,7 +6,7 @@ namespace Milena.Connectors.S3;
 /// <summary>Writes values in Avro's binary encoding, in the order that <see cref="FileAvroSchemaWriter"/> gives to their types.</summary>
 internal static class AvroRows
 {
-    private static readonly int Epoch = DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber;
+    private static readonly int EpochDayNumber = DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber;
 
     /// <param name="value">In the form of <see cref="RowCodec"/>.</param>
     public static void Write(IBufferWriter<byte> to, Schema schema, object? value)
@@ -60,7 +60,7 @@ internal static class AvroRows
                 encoder.WriteBytes(number.WithScale(LogicalTypes.ScaleOf(schema)).Unscaled.ToByteArray(isBigEndian: true));
                 break;
             case DateOnly date:
-                encoder.WriteLong(date.DayNumber - Epoch);
+                encoder.WriteLong(date.DayNumber - EpochDayNumber);
                 break;
             case TimeOnly time:
                 encoder.WriteLong(time.Ticks / TimeSpan.TicksPerMillisecond);

@@ -17,31 +17,31 @@ internal sealed record ObjectPart(string Suffix, RecordFormat Format, bool IsVal
     /// <exception cref="ConfigException">A setting is wrong.</exception>
     public static IReadOnlyList<ObjectPart> From(ConfigValues config, StoreKind kind)
     {
-        var valueFormat = FormatOf(config, kind, FormatConfig.Values);
+        var valueFormat = CreateFormat(config, kind, FormatConfig.Values);
         List<ObjectPart> parts = [new("", valueFormat, IsValue: true, GetValue)];
         if (config.GetBoolean(FormatConfig.StoresKeys))
         {
-            var format = FormatOf(config, kind, FormatConfig.KeysFormat);
-            Func<SinkRecord, SchemaAndValue> view = format.NeedsFields ? KeyInField : GetKey;
+            var format = CreateFormat(config, kind, FormatConfig.KeysFormat);
+            Func<SinkRecord, SchemaAndValue> view = format.NeedsFields ? WrapKeyInStruct : GetKey;
             parts.Add(new ObjectPart(".keys", format, IsValue: false, view));
         }
 
         if (config.GetBoolean(FormatConfig.StoresHeaders))
         {
-            var format = FormatOf(config, kind, FormatConfig.Headers);
-            Func<SinkRecord, SchemaAndValue> view = format is AvroFormat ? GetHeaders : HeadersInField;
+            var format = CreateFormat(config, kind, FormatConfig.Headers);
+            Func<SinkRecord, SchemaAndValue> view = format is AvroFormat ? GetHeaders : WrapHeadersInStruct;
             parts.Add(new ObjectPart(".headers", format, IsValue: false, view));
         }
 
         return parts;
     }
 
-    private static RecordFormat FormatOf(ConfigValues config, StoreKind kind, string name) => SinkConfig.ClassName(config.GetString(name)) switch
+    private static RecordFormat CreateFormat(ConfigValues config, StoreKind kind, string name) => SinkConfig.GetSimpleClassName(config.GetString(name)) switch
     {
         FormatConfig.Avro => new AvroFormat(config.GetString(FormatConfig.AvroCodec).ToLowerInvariant(), config.GetBoolean(FormatConfig.MetaData)),
         FormatConfig.Parquet => new ParquetFormat(config.GetString(FormatConfig.ParquetCodec).ToLowerInvariant()),
         FormatConfig.Bytes => new BytesFormat(
-            StreamCompression.From(config, kind), config.GetString(FormatConfig.BytesExtension), BytesFormat.SeparatorOf(config)),
+            StreamCompression.From(config, kind), config.GetString(FormatConfig.BytesExtension), BytesFormat.GetSeparator(config)),
         _ => new JsonFormat(
             StreamCompression.From(config, kind), config.GetString(FormatConfig.Decimals).Equals("NUMERIC", StringComparison.OrdinalIgnoreCase)),
     };
@@ -50,9 +50,9 @@ internal sealed record ObjectPart(string Suffix, RecordFormat Format, bool IsVal
 
     private static SchemaAndValue GetKey(SinkRecord record) => new(record.KeySchema, record.Key);
 
-    private static SchemaAndValue GetHeaders(SinkRecord record) => new(HeaderList, HeadersOf(record));
+    private static SchemaAndValue GetHeaders(SinkRecord record) => new(HeaderList, ConvertHeaders(record));
 
-    private static SchemaAndValue KeyInField(SinkRecord record)
+    private static SchemaAndValue WrapKeyInStruct(SinkRecord record)
     {
         if (record.KeySchema is null)
         {
@@ -63,13 +63,13 @@ internal sealed record ObjectPart(string Suffix, RecordFormat Format, bool IsVal
         return new SchemaAndValue(schema, new Struct(schema) { ["key"] = record.Key });
     }
 
-    private static SchemaAndValue HeadersInField(SinkRecord record) =>
-        new(HeaderFields, new Struct(HeaderFields) { ["headers"] = HeadersOf(record) });
+    private static SchemaAndValue WrapHeadersInStruct(SinkRecord record) =>
+        new(HeaderFields, new Struct(HeaderFields) { ["headers"] = ConvertHeaders(record) });
 
-    private static IReadOnlyList<object?> HeadersOf(SinkRecord record) =>
-        [.. record.Headers.Select(header => new Struct(HeaderSchema) { ["key"] = header.Name, ["value"] = TextOf(header.Value) })];
+    private static IReadOnlyList<object?> ConvertHeaders(SinkRecord record) =>
+        [.. record.Headers.Select(header => new Struct(HeaderSchema) { ["key"] = header.Name, ["value"] = FormatHeaderValue(header.Value) })];
 
-    private static string? TextOf(object? value) => value switch
+    private static string? FormatHeaderValue(object? value) => value switch
     {
         null => null,
         string text => text,

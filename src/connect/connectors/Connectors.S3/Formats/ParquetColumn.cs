@@ -44,8 +44,8 @@ internal sealed class ParquetColumn<T>(DataField dataField, Func<object, T> conv
 
     public override async Task WriteAsync(ParquetRowGroupWriter group, CancellationToken cancellation)
     {
-        var definitions = LevelsOf(Definitions, Field.MaxDefinitionLevel);
-        var repetitions = LevelsOf(Repetitions, Field.MaxRepetitionLevel);
+        var definitions = GetLevelsToWrite(Definitions, Field.MaxDefinitionLevel);
+        var repetitions = GetLevelsToWrite(Repetitions, Field.MaxRepetitionLevel);
         await group.WriteAllPartsAsync<T>(Field, _values.ToArray(), definitions, repetitions, cancellation);
         _values.Clear();
         Definitions.Clear();
@@ -53,7 +53,7 @@ internal sealed class ParquetColumn<T>(DataField dataField, Func<object, T> conv
     }
 
     /// <returns>Null where all are the same, which the file then leaves out.</returns>
-    private static ReadOnlyMemory<int>? LevelsOf(List<int> levels, int maxLevel)
+    private static ReadOnlyMemory<int>? GetLevelsToWrite(List<int> levels, int maxLevel)
     {
         if (maxLevel == 0)
         {

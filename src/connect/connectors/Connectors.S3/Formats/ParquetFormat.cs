@@ -32,7 +32,7 @@ internal sealed class ParquetFormat(string codec, IcebergTable? table = null) : 
         private const long GroupBytes = 16 * 1024 * 1024;
 
         /// <summary>If this many strings are all different, no dictionary encoding is tried.</summary>
-        private const int Sample = 1000;
+        private const int DictionarySampleSize = 1000;
 
         /// <summary>The Parquet library writes dates and timestamps only from .NET's types.</summary>
         public override bool TakesAllYears => false;
@@ -83,7 +83,7 @@ internal sealed class ParquetFormat(string codec, IcebergTable? table = null) : 
         protected override async Task WriteAsync(Schema schema, Rows rows, ObjectUpload to, CancellationToken cancellation)
         {
             var row = new ParquetRow(schema, hasMicroseconds: table is not null);
-            var options = new ParquetOptions { CompressionMethod = method, DictionaryEncodingSampleSize = Sample };
+            var options = new ParquetOptions { CompressionMethod = method, DictionaryEncodingSampleSize = DictionarySampleSize };
             foreach (var column in row.Columns.Where(column => column.Field.ClrType == typeof(ReadOnlyMemory<char>)))
             {
                 options.ColumnEncodingHints[column.Field.Path.ToString()] = EncodingHint.Dictionary;
@@ -93,7 +93,7 @@ internal sealed class ParquetFormat(string codec, IcebergTable? table = null) : 
             var footer = new ParquetFooter(writer);
             if (table is not null)
             {
-                footer.SetFieldIds([.. table.Stored.IdsOf(schema)]);
+                footer.SetFieldIds([.. table.Stored.GetFieldIds(schema)]);
             }
 
             var rowsInGroup = 0;

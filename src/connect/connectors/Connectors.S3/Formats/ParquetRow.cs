@@ -28,7 +28,7 @@ internal sealed class ParquetRow
 
         try
         {
-            _nodes = FieldsOf(schema);
+            _nodes = CreateFieldNodes(schema);
             Schema = new ParquetSchema(_nodes.Select(node => node.Field));
         }
         catch (ArgumentException e)
@@ -117,38 +117,38 @@ internal sealed class ParquetRow
         }
     }
 
-    private List<Node> FieldsOf(Schema schema)
+    private List<Node> CreateFieldNodes(Schema schema)
     {
         if (schema.Fields.Count == 0)
         {
             throw new DataException($"Parquet has no place for a struct without fields: {schema}.");
         }
 
-        return [.. schema.Fields.Select(field => NodeOf(field.Name, field.Schema, field.Schema.IsOptional))];
+        return [.. schema.Fields.Select(field => CreateNode(field.Name, field.Schema, field.Schema.IsOptional))];
     }
 
-    private Node NodeOf(string name, Schema schema, bool isOptional)
+    private Node CreateNode(string name, Schema schema, bool isOptional)
     {
         switch (schema.Type)
         {
             case SchemaType.Struct:
-                var fields = FieldsOf(schema);
+                var fields = CreateFieldNodes(schema);
                 return new Node(new StructField(name, [.. fields.Select(field => field.Field)]), null, fields);
             case SchemaType.Array:
-                var item = NodeOf("element", schema.ValueSchema!, schema.ValueSchema!.IsOptional);
+                var item = CreateNode("element", schema.ValueSchema!, schema.ValueSchema!.IsOptional);
                 return new Node(new ListField(name, item.Field), null, [item]);
             case SchemaType.Map:
-                var key = NodeOf("key", schema.KeySchema!, isOptional: false);
-                var value = NodeOf("value", schema.ValueSchema!, schema.ValueSchema!.IsOptional);
+                var key = CreateNode("key", schema.KeySchema!, isOptional: false);
+                var value = CreateNode("value", schema.ValueSchema!, schema.ValueSchema!.IsOptional);
                 return new Node(new MapField(name, key.Field, value.Field), null, [key, value]);
         }
 
-        var column = ColumnOf(name, schema, isOptional);
+        var column = CreateColumn(name, schema, isOptional);
         Columns.Add(column);
         return new Node(column.Field, column, []);
     }
 
-    private ParquetColumn ColumnOf(string name, Schema schema, bool isOptional) => (schema.Name, schema.Type) switch
+    private ParquetColumn CreateColumn(string name, Schema schema, bool isOptional) => (schema.Name, schema.Type) switch
     {
         (LogicalTypes.Date, SchemaType.Int32) =>
             new ParquetColumn<DateOnly>(new DataField(name, typeof(DateOnly), isOptional), value => (DateOnly)value),
@@ -156,7 +156,7 @@ internal sealed class ParquetRow
         (LogicalTypes.Timestamp, SchemaType.Int64) => CreateTimestampColumn(name, isOptional),
         (LogicalTypes.Decimal, SchemaType.Bytes) when IsText(schema) => new ParquetColumn<ReadOnlyMemory<char>>(
             new DataField(name, typeof(string), isOptional), value => ((BigDecimal)value).ToString().TrimEnd('0').TrimEnd('.').AsMemory()),
-        (LogicalTypes.Decimal, SchemaType.Bytes) => DecimalColumnOf(name, LogicalTypes.ScaleOf(schema), isOptional),
+        (LogicalTypes.Decimal, SchemaType.Bytes) => CreateDecimalColumn(name, LogicalTypes.ScaleOf(schema), isOptional),
         (_, SchemaType.Boolean) => new ParquetColumn<bool>(new DataField(name, typeof(bool), isOptional), value => (bool)value),
         (_, SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32) =>
             new ParquetColumn<int>(new DataField(name, typeof(int), isOptional), value => Convert.ToInt32(value, CultureInfo.InvariantCulture)),
@@ -190,7 +190,7 @@ internal sealed class ParquetRow
         return new(new DateTimeDataField(name, format, isNullable: isOptional), value => (DateTime)value);
     }
 
-    private static ParquetColumn<Parquet.Data.BigDecimal> DecimalColumnOf(string name, int scale, bool isOptional)
+    private static ParquetColumn<Parquet.Data.BigDecimal> CreateDecimalColumn(string name, int scale, bool isOptional)
     {
         if (scale is < 0 or > DecimalDigits)
         {

@@ -52,16 +52,16 @@ internal static class RowCodec
             case null when schema is { IsOptional: false }:
                 throw new DataException("A value is missing, and its schema is not optional.");
             case null:
-                Put(to, Tag.Null);
+                WriteTag(to, Tag.Null);
                 break;
             case bool flag:
-                Put(to, flag ? Tag.True : Tag.False);
+                WriteTag(to, flag ? Tag.True : Tag.False);
                 break;
             case sbyte number:
-                PutNumber(to, Tag.Int8, number);
+                WriteTaggedNumber(to, Tag.Int8, number);
                 break;
             case short number:
-                PutNumber(to, Tag.Int16, number);
+                WriteTaggedNumber(to, Tag.Int16, number);
                 break;
             case int or long when !format.TakesAllYears && schema?.Name is LogicalTypes.Date or LogicalTypes.Timestamp:
                 throw new DataException(
@@ -69,43 +69,43 @@ internal static class RowCodec
             case int ms and (< 0 or >= (int)TimeSpan.MillisecondsPerDay) when !format.TakesAllTimes && schema?.Name is LogicalTypes.Time:
                 throw new DataException($"{ms} milliseconds after midnight are no time of day. The transform Cast can make a number of its field.");
             case int number:
-                PutNumber(to, Tag.Int32, number);
+                WriteTaggedNumber(to, Tag.Int32, number);
                 break;
             case long number:
-                PutNumber(to, Tag.Int64, number);
+                WriteTaggedNumber(to, Tag.Int64, number);
                 break;
             case float number:
-                Put(to, Tag.Float32);
+                WriteTag(to, Tag.Float32);
                 BinaryPrimitives.WriteSingleLittleEndian(to.GetSpan(sizeof(float)), number);
                 to.Advance(sizeof(float));
                 break;
             case double number:
-                Put(to, Tag.Float64);
+                WriteTag(to, Tag.Float64);
                 BinaryPrimitives.WriteDoubleLittleEndian(to.GetSpan(sizeof(double)), number);
                 to.Advance(sizeof(double));
                 break;
             case string text:
-                PutNumber(to, Tag.Text, Encoding.UTF8.GetByteCount(text));
+                WriteTaggedNumber(to, Tag.Text, Encoding.UTF8.GetByteCount(text));
                 Encoding.UTF8.GetBytes(text, to);
                 break;
             case byte[] bytes:
-                PutNumber(to, Tag.Bytes, bytes.Length);
+                WriteTaggedNumber(to, Tag.Bytes, bytes.Length);
                 to.Write(bytes);
                 break;
             case BigDecimal number:
                 WriteDecimal(to, schema, number, format);
                 break;
             case DateOnly date:
-                PutNumber(to, Tag.Date, date.DayNumber);
+                WriteTaggedNumber(to, Tag.Date, date.DayNumber);
                 break;
             case TimeOnly time:
-                PutNumber(to, Tag.Time, time.Ticks);
+                WriteTaggedNumber(to, Tag.Time, time.Ticks);
                 break;
             case DateTime time:
-                PutNumber(to, Tag.Timestamp, time.Ticks);
+                WriteTaggedNumber(to, Tag.Timestamp, time.Ticks);
                 break;
             case Struct fields:
-                PutNumber(to, Tag.List, fields.Schema.Fields.Count);
+                WriteTaggedNumber(to, Tag.List, fields.Schema.Fields.Count);
                 for (var i = 0; i < fields.Schema.Fields.Count; i++)
                 {
                     var field = fields.Schema.Fields[i];
@@ -120,7 +120,7 @@ internal static class RowCodec
 
                 break;
             case IReadOnlyDictionary<object, object?> map:
-                PutNumber(to, Tag.Map, map.Count);
+                WriteTaggedNumber(to, Tag.Map, map.Count);
                 foreach (var (key, item) in map)
                 {
                     Write(to, schema?.KeySchema, key, format, depth + 1);
@@ -129,7 +129,7 @@ internal static class RowCodec
 
                 break;
             case IReadOnlyList<object?> list:
-                PutNumber(to, Tag.List, list.Count);
+                WriteTaggedNumber(to, Tag.List, list.Count);
                 foreach (var item in list)
                 {
                     Write(to, schema?.ValueSchema, item, format, depth + 1);
@@ -185,8 +185,8 @@ internal static class RowCodec
         }
 
         var digits = scaled.Unscaled.ToByteArray();
-        PutNumber(to, Tag.Decimal, scaled.Scale);
-        PutNumber(to, digits.Length);
+        WriteTaggedNumber(to, Tag.Decimal, scaled.Scale);
+        WriteVarint(to, digits.Length);
         to.Write(digits);
     }
 
@@ -227,20 +227,20 @@ internal static class RowCodec
         return map;
     }
 
-    private static void Put(IBufferWriter<byte> to, Tag tag)
+    private static void WriteTag(IBufferWriter<byte> to, Tag tag)
     {
         to.GetSpan(1)[0] = (byte)tag;
         to.Advance(1);
     }
 
-    private static void PutNumber(IBufferWriter<byte> to, Tag tag, long number)
+    private static void WriteTaggedNumber(IBufferWriter<byte> to, Tag tag, long number)
     {
-        Put(to, tag);
-        PutNumber(to, number);
+        WriteTag(to, tag);
+        WriteVarint(to, number);
     }
 
     /// <summary>Seven bits in each byte, as <see cref="BinaryReader"/> has them.</summary>
-    private static void PutNumber(IBufferWriter<byte> to, long number)
+    private static void WriteVarint(IBufferWriter<byte> to, long number)
     {
         var span = to.GetSpan(MaxVarintBytes);
         var count = 0;

@@ -11,20 +11,20 @@ internal static class SchemaGuess
     /// <summary>A limit, because objects whose member names are data, such as user ids, would create ever more columns.</summary>
     private const int MaxFields = 1000;
 
-    private static readonly Schema Whole = Schema.Int64.Optional();
-    private static readonly Schema Fraction = Schema.Float64.Optional();
-    private static readonly Schema Flag = Schema.Boolean.Optional();
-    private static readonly Schema Text = Schema.String.Optional();
-    private static readonly Schema Bytes = Schema.Bytes.Optional();
-    private static readonly Schema Date = LogicalTypes.DateSchema.Optional();
-    private static readonly Schema Time = LogicalTypes.TimeSchema.Optional();
-    private static readonly Schema Timestamp = LogicalTypes.TimestampSchema.Optional();
+    private static readonly Schema IntegerSchema = Schema.Int64.Optional();
+    private static readonly Schema DoubleSchema = Schema.Float64.Optional();
+    private static readonly Schema BooleanSchema = Schema.Boolean.Optional();
+    private static readonly Schema StringSchema = Schema.String.Optional();
+    private static readonly Schema BytesSchema = Schema.Bytes.Optional();
+    private static readonly Schema DateSchema = LogicalTypes.DateSchema.Optional();
+    private static readonly Schema TimeSchema = LogicalTypes.TimeSchema.Optional();
+    private static readonly Schema TimestampSchema = LogicalTypes.TimestampSchema.Optional();
 
     /// <summary>The schema of a value that has so far always been null or empty.</summary>
-    private static readonly Schema Unknown = new(SchemaType.String) { Name = "unknown", IsOptional = true };
+    private static readonly Schema UnknownSchema = new(SchemaType.String) { Name = "unknown", IsOptional = true };
 
     /// <summary>The schema of integers if at least one of them is too large to be exact as a double.</summary>
-    private static readonly Schema Large = Schema.Int64.Optional() with { Doc = "large" };
+    private static readonly Schema LargeIntegerSchema = Schema.Int64.Optional() with { Doc = "large" };
 
     /// <param name="known">The schema of the earlier values; null for the first one.</param>
     /// <param name="keepsDigits">Whether a whole number that a double would round contradicts a fraction.</param>
@@ -34,10 +34,10 @@ internal static class SchemaGuess
     {
         if (value is null or IReadOnlyDictionary<object, object?> { Count: 0 })
         {
-            return known ?? Unknown;
+            return known ?? UnknownSchema;
         }
 
-        if (ReferenceEquals(known, Unknown))
+        if (ReferenceEquals(known, UnknownSchema))
         {
             known = null;
         }
@@ -65,14 +65,14 @@ internal static class SchemaGuess
         return WidenScalar(known, value, keepsDigits, place);
     }
 
-    public static bool IsUnknown(Schema schema) => ReferenceEquals(schema, Unknown);
+    public static bool IsUnknown(Schema schema) => ReferenceEquals(schema, UnknownSchema);
 
-    public static bool IsLarge(Schema? schema) => ReferenceEquals(schema, Large);
+    public static bool IsLarge(Schema? schema) => ReferenceEquals(schema, LargeIntegerSchema);
 
     /// <summary>Makes the fields that were always null strings.</summary>
     public static Schema Complete(Schema schema) => schema switch
     {
-        _ when ReferenceEquals(schema, Unknown) => Text,
+        _ when ReferenceEquals(schema, UnknownSchema) => StringSchema,
         { Type: SchemaType.Array } => schema with { ValueSchema = Complete(schema.ValueSchema!) },
         { Type: SchemaType.Struct } => schema with { Fields = [.. schema.Fields.Select(field => field with { Schema = Complete(field.Schema) })] },
         _ => schema,
@@ -102,19 +102,19 @@ internal static class SchemaGuess
 
         var inferred = value switch
         {
-            long when isLargeInteger => Large,
-            sbyte or short or int or long => wasDouble || IsLarge(known) ? known! : Whole,
-            float or double => Fraction,
-            bool => Flag,
-            string => Text,
-            byte[] => Bytes,
+            long when isLargeInteger => LargeIntegerSchema,
+            sbyte or short or int or long => wasDouble || IsLarge(known) ? known! : IntegerSchema,
+            float or double => DoubleSchema,
+            bool => BooleanSchema,
+            string => StringSchema,
+            byte[] => BytesSchema,
             BigDecimal number => LogicalTypes.DecimalSchema(number.Scale).Optional(),
-            DateOnly => Date,
-            TimeOnly => Time,
-            DateTime => Timestamp,
+            DateOnly => DateSchema,
+            TimeOnly => TimeSchema,
+            DateTime => TimestampSchema,
             _ => throw new DataException($"{place} is {value.GetType().Name}, for which there is no type."),
         };
-        var widensInteger = ReferenceEquals(known, Whole) && (ReferenceEquals(inferred, Fraction) || IsLarge(inferred));
+        var widensInteger = ReferenceEquals(known, IntegerSchema) && (ReferenceEquals(inferred, DoubleSchema) || IsLarge(inferred));
         if (known is null || widensInteger)
         {
             return inferred;
@@ -183,7 +183,7 @@ internal static class SchemaGuess
             return known;
         }
 
-        return Schema.OfArray(items ?? Unknown).Optional();
+        return Schema.OfArray(items ?? UnknownSchema).Optional();
     }
 
     private static object?[] FitFields(Schema schema, KeyValuePair<object, object?>[] map)

@@ -23,7 +23,7 @@ internal abstract class StreamContent(StreamCompression compression) : ObjectCon
 /// <param name="Level">The gzip level; null for no compression.</param>
 internal readonly record struct StreamCompression(int? Level)
 {
-    private const int UsualLevel = 6;
+    private const int DefaultLevel = 6;
 
     public string Extension => Level is null ? "" : ".gz";
 
@@ -31,7 +31,7 @@ internal readonly record struct StreamCompression(int? Level)
     {
         var level = config.GetInt(kind.CompressionLevel);
         var isGzip = config.GetString(kind.Compression).Equals("gzip", StringComparison.OrdinalIgnoreCase);
-        var gzipLevel = level < 0 ? UsualLevel : level;
+        var gzipLevel = level < 0 ? DefaultLevel : level;
         return new StreamCompression(isGzip ? gzipLevel : null);
     }
 }

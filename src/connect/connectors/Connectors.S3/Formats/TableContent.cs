@@ -7,9 +7,9 @@ namespace Milena.Connectors.S3;
 /// <summary>Objects that have one schema for all their values. For values without a schema, one is inferred.</summary>
 internal abstract class TableContent : ObjectContent
 {
-    private Schema? _given;
-    private Schema? _guessed;
-    private Schema? _sealed;
+    private Schema? _declaredSchema;
+    private Schema? _inferredSchema;
+    private Schema? _sealedSchema;
 
     /// <summary>Whether dates and timestamps outside the years 1 to 9999 are taken. They come as numbers.</summary>
     public virtual bool TakesAllYears => true;
@@ -30,8 +30,8 @@ internal abstract class TableContent : ObjectContent
             return true;
         }
 
-        var matchesDeclared = _given is null || _given.Equals(schema);
-        return _guessed is null && matchesDeclared;
+        var matchesDeclared = _declaredSchema is null || _declaredSchema.Equals(schema);
+        return _inferredSchema is null && matchesDeclared;
     }
 
     public sealed override void Add(Schema? schema, object? value, IBufferWriter<byte> to)
@@ -45,35 +45,35 @@ internal abstract class TableContent : ObjectContent
         {
             // The check comes last, because it reserves columns of a table, and a rejected record must leave none behind.
             RowCodec.Write(to, schema, value, this);
-            if (_given is null)
+            if (_declaredSchema is null)
             {
                 Check(schema);
             }
 
-            _given = schema;
+            _declaredSchema = schema;
             return;
         }
 
-        if (_given is not null)
+        if (_declaredSchema is not null)
         {
             throw new DataException("The value has no schema, and those before it in the same object have one.");
         }
 
-        var guessed = SchemaGuess.Widen(_guessed, value, KeepsDigits);
+        var guessed = SchemaGuess.Widen(_inferredSchema, value, KeepsDigits);
         RowCodec.Write(to, null, value, this);
-        if (!ReferenceEquals(guessed, _guessed))
+        if (!ReferenceEquals(guessed, _inferredSchema))
         {
             CheckGuess(guessed);
         }
 
-        _guessed = guessed;
+        _inferredSchema = guessed;
     }
 
     /// <summary>Decides the schema with which the values are written. Call it after the last value.</summary>
     public Schema SealSchema()
     {
-        _sealed = _given ?? Complete(_guessed!);
-        return _sealed;
+        _sealedSchema = _declaredSchema ?? Complete(_inferredSchema!);
+        return _sealedSchema;
     }
 
     public sealed override async Task WriteAsync(StagedBytes waiting, int count, ObjectUpload to, CancellationToken cancellation)
@@ -81,8 +81,8 @@ internal abstract class TableContent : ObjectContent
         await using var source = waiting.OpenRead();
         await using var buffered = new BufferedStream(source, StagingArea.BlockBytes);
         using var reader = new BinaryReader(buffered, Encoding.UTF8);
-        var schema = _sealed ?? SealSchema();
-        var values = Enumerable.Range(0, count).Select(_ => Read(schema, reader));
+        var schema = _sealedSchema ?? SealSchema();
+        var values = Enumerable.Range(0, count).Select(_ => ReadStagedValue(schema, reader));
         await WriteAsync(schema, new Rows(values, BytesRead: () => source.Position), to, cancellation);
     }
 
@@ -97,10 +97,10 @@ internal abstract class TableContent : ObjectContent
 
     protected abstract Task WriteAsync(Schema schema, Rows rows, ObjectUpload to, CancellationToken cancellation);
 
-    private object? Read(Schema schema, BinaryReader reader)
+    private object? ReadStagedValue(Schema schema, BinaryReader reader)
     {
         var value = RowCodec.Read(reader);
-        return _given is null ? SchemaGuess.Fit(schema, value) : value;
+        return _declaredSchema is null ? SchemaGuess.Fit(schema, value) : value;
     }
 
     /// <param name="Values">In the form of <see cref="RowCodec"/>.</param>

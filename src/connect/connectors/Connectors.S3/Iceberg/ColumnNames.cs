@@ -27,7 +27,7 @@ internal static class ColumnNames
         var seen = new Dictionary<string, TableColumn>();
         foreach (var column in columns.OrderBy(column => column.Id))
         {
-            var key = Fold(column.FullName);
+            var key = FoldCase(column.FullName);
             if (column.Id > acceptedId && FindProblem(column, key, seen.GetValueOrDefault(key)) is { } problem)
             {
                 return $"The field {column} {problem}.";
@@ -51,5 +51,5 @@ internal static class ColumnNames
     };
 
     /// <summary>Engines compare names in lower or in upper case. Java's lower case of U+0130 has two characters.</summary>
-    private static string Fold(string name) => name.Replace("\u0130", "i\u0307", StringComparison.Ordinal).ToLowerInvariant().ToUpperInvariant();
+    private static string FoldCase(string name) => name.Replace("\u0130", "i\u0307", StringComparison.Ordinal).ToLowerInvariant().ToUpperInvariant();
 }

@@ -28,7 +28,7 @@ internal static class IcebergConfig
 
     public static ConfigProblem? FindProblem(ConfigValues config)
     {
-        if (IsEnabled(config) && SinkConfig.ClassName(config.GetString(FormatConfig.Values)) != FormatConfig.Parquet)
+        if (IsEnabled(config) && SinkConfig.GetSimpleClassName(config.GetString(FormatConfig.Values)) != FormatConfig.Parquet)
         {
             return new ConfigProblem(Enabled, $"Iceberg tables need {FormatConfig.Values}={FormatConfig.Parquet}.");
         }

@@ -57,7 +57,7 @@ internal sealed class IcebergTable(TableFolder folder)
     /// <exception cref="ConnectException">Another task has added a column that the files contradict.</exception>
     public Task AddColumnsAsync(IReadOnlyList<Schema> files, CancellationToken cancellation)
     {
-        if (Widen(Stored, files) == Stored)
+        if (WidenSchema(Stored, files) == Stored)
         {
             return Task.CompletedTask;
         }
@@ -66,7 +66,7 @@ internal sealed class IcebergTable(TableFolder folder)
 
         TableChange? FindChange(TableVersion version)
         {
-            var wider = Widen(version.Schema, files);
+            var wider = WidenSchema(version.Schema, files);
             return wider == version.Schema ? null : new TableChange(wider, Files: []);
         }
     }
@@ -110,7 +110,7 @@ internal sealed class IcebergTable(TableFolder folder)
                 break;
             }
 
-            var (next, written) = await PrepareAsync(version, change, cancellation);
+            var (next, written) = await PrepareNextVersionAsync(version, change, cancellation);
             created = await folder.TryCreateAsync(next, cancellation) ? next.Number : null;
             if (created is not null)
             {
@@ -135,7 +135,7 @@ internal sealed class IcebergTable(TableFolder folder)
     }
 
     /// <returns>The next version, and the addresses of the files that were written for it.</returns>
-    private async Task<(TableVersion Next, List<string> Written)> PrepareAsync(
+    private async Task<(TableVersion Next, List<string> Written)> PrepareNextVersionAsync(
         TableVersion version, TableChange change, CancellationToken cancellation)
     {
         var snapshot = Random.Shared.NextInt64(1, long.MaxValue);
@@ -153,9 +153,9 @@ internal sealed class IcebergTable(TableFolder folder)
             var merged = small.Count >= MergedManifests ? small : [];
             var contents = await Task.WhenAll(merged.Select(manifest => folder.ReadAsync(manifest.Path, cancellation)));
             var existing = contents.SelectMany(Manifests.ReadEntries).ToList();
-            var added = change.Files.Select(file => new ManifestEntry(snapshot, sequence, folder.AddressOf(file.Name), file.Rows, file.Bytes))
+            var added = change.Files.Select(file => new ManifestEntry(snapshot, sequence, folder.GetAddress(file.Name), file.Rows, file.Bytes))
                 .ToList();
-            var bytes = Manifests.WriteEntries([.. existing, .. added], snapshot, change.Schema, version.IdOf(change.Schema));
+            var bytes = Manifests.WriteEntries([.. existing, .. added], snapshot, change.Schema, version.GetSchemaId(change.Schema));
             written.Add(await folder.PutAsync($"{snapshot}-m0.avro", bytes, cancellation));
             var leastSequence = existing.Concat(added).Min(entry => entry.Sequence);
             manifests.RemoveAll(merged.Contains);
@@ -168,7 +168,7 @@ internal sealed class IcebergTable(TableFolder folder)
         static (long, long) CountFilesAndRows(List<ManifestEntry> entries) => (entries.Count, entries.Sum(entry => entry.Rows));
     }
 
-    private TableSchema Widen(TableSchema schema, IReadOnlyList<Schema> files)
+    private TableSchema WidenSchema(TableSchema schema, IReadOnlyList<Schema> files)
     {
         try
         {

@@ -7,7 +7,7 @@ internal sealed class IcebergTables(ISinkTaskContext context, ConfigValues confi
 {
     private readonly Dictionary<string, IcebergTable> _tables = [];
     private readonly string _folder = config.GetString(IcebergConfig.Folder).Trim('/');
-    private bool _isChecked;
+    private bool _hasProbedStore;
 
     public ISinkTaskContext Context => context;
 
@@ -20,7 +20,7 @@ internal sealed class IcebergTables(ISinkTaskContext context, ConfigValues confi
     /// <exception cref="ConnectException">There are several tasks, and the store cannot keep them from overwriting each other's commits.</exception>
     public async Task<IcebergTable> OpenAsync(string topic, CancellationToken cancellation)
     {
-        if (!_isChecked && !await bucket.HasConditionsAsync($"{_folder}/.probe-{Guid.NewGuid():N}", cancellation))
+        if (!_hasProbedStore && !await bucket.HasConditionsAsync($"{_folder}/.probe-{Guid.NewGuid():N}", cancellation))
         {
             var problem = $"{ObjectStore.Capitalize(bucket.Where)} has no conditional writes, so two tasks could overwrite each other's commits.";
             if (config.Settings.GetValueOrDefault("tasks.max")?.Trim() is not (null or "1"))
@@ -31,7 +31,7 @@ internal sealed class IcebergTables(ISinkTaskContext context, ConfigValues confi
             context.ReportStatus("iceberg", $"{problem} That includes a task that is cut off from the cluster, but still reaches the store.");
         }
 
-        _isChecked = true;
+        _hasProbedStore = true;
         if (!_tables.TryGetValue(topic, out var table))
         {
             var folder = new TableFolder(bucket, $"{_folder}/{topic}", config.GetInt(IcebergConfig.KeptVersions));
@@ -43,5 +43,5 @@ internal sealed class IcebergTables(ISinkTaskContext context, ConfigValues confi
     }
 
     /// <summary>The format of the values in a table's objects.</summary>
-    public RecordFormat FormatOf(string topic) => new ParquetFormat(config.GetString(FormatConfig.ParquetCodec).ToLowerInvariant(), this[topic]);
+    public RecordFormat CreateFormat(string topic) => new ParquetFormat(config.GetString(FormatConfig.ParquetCodec).ToLowerInvariant(), this[topic]);
 }

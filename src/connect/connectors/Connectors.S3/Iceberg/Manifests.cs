@@ -68,20 +68,20 @@ internal static class Manifests
             ("partition-spec-id", "0"),
             ("content", "data"),
         ];
-        return Write(EntrySchema, metadata, [.. entries.Select(entry => EncodeEntry(entry, snapshot))]);
+        return WriteAvroFile(EntrySchema, metadata, [.. entries.Select(entry => EncodeEntry(entry, snapshot))]);
     }
 
     public static IEnumerable<ManifestEntry> ReadEntries(byte[] file) =>
-        Read(file, kinds: "nnnnnnnnttnn").Select(DecodeEntry);
+        ReadAvroFile(file, kinds: "nnnnnnnnttnn").Select(DecodeEntry);
 
     public static byte[] WriteList(IEnumerable<Manifest> manifests, long snapshot, long sequence)
     {
         (string, string)[] metadata = [("snapshot-id", $"{snapshot}"), ("sequence-number", $"{sequence}")];
-        return Write(ListSchema, metadata, [.. manifests.Select(EncodeManifest)]);
+        return WriteAvroFile(ListSchema, metadata, [.. manifests.Select(EncodeManifest)]);
     }
 
     public static IEnumerable<Manifest> ReadList(byte[] file) =>
-        Read(file, kinds: "tnnnnnnnnnnnn").Select(DecodeManifest);
+        ReadAvroFile(file, kinds: "tnnnnnnnnnnnn").Select(DecodeManifest);
 
     private static object[] EncodeEntry(ManifestEntry entry, long snapshot)
     {
@@ -126,7 +126,7 @@ internal static class Manifests
         Existing: (Files: (long)row[8], Rows: (long)row[11]));
 
     /// <param name="rows">Of strings and longs. Avro writes ints and the branches of unions as it writes longs.</param>
-    private static byte[] Write(string schema, (string Key, string Value)[] metadata, List<object[]> rows)
+    private static byte[] WriteAvroFile(string schema, (string Key, string Value)[] metadata, List<object[]> rows)
     {
         var block = new ArrayBufferWriter<byte>();
         var encoder = new AvroEncoder(block);
@@ -151,7 +151,7 @@ internal static class Manifests
     }
 
     /// <param name="kinds">A letter for each value of a row: t for a text, n for a number.</param>
-    private static List<object[]> Read(byte[] file, string kinds)
+    private static List<object[]> ReadAvroFile(byte[] file, string kinds)
     {
         using var reader = new BinaryReader(new MemoryStream(file));
         SkipHeader();

@@ -7,19 +7,19 @@ namespace Milena.Connectors.S3.Iceberg;
 /// </remarks>
 internal sealed class PartitionFeed(IcebergTables tables)
 {
-    private readonly Dictionary<string, Progress> _ofTopics = [];
+    private readonly Dictionary<string, Progress> _progressByTopic = [];
     private SinkPartition _partition;
 
     /// <summary>Whether the record's table has it already. Call it for each record before it is written.</summary>
-    public async ValueTask<bool> HasAsync(SinkRecord record, CancellationToken cancellation)
+    public async ValueTask<bool> IsAlreadyInTableAsync(SinkRecord record, CancellationToken cancellation)
     {
-        if (!_ofTopics.TryGetValue(record.Topic, out var progress))
+        if (!_progressByTopic.TryGetValue(record.Topic, out var progress))
         {
             _partition = new SinkPartition(record.Origin.Topic, record.Origin.Partition);
             var table = await tables.OpenAsync(record.Topic, cancellation);
             var version = await table.LoadAsync(cancellation);
             progress = new Progress(version.FindMark(_partition));
-            _ofTopics[record.Topic] = progress;
+            _progressByTopic[record.Topic] = progress;
             if (table.Stored.FindProblem() is { } problem)
             {
                 tables.Context.ReportStatus(
@@ -61,7 +61,7 @@ internal sealed class PartitionFeed(IcebergTables tables)
     {
         foreach (var topicObjects in objects.Where(openObject => openObject.File is not null).GroupBy(openObject => openObject.Topic))
         {
-            var progress = _ofTopics[topicObjects.Key];
+            var progress = _progressByTopic[topicObjects.Key];
             var files = topicObjects.Select(openObject => openObject.File!).ToList();
             var nextOffset = topicObjects.Max(openObject => openObject.LastOffset) + 1;
             var firstPath = files[0].Name;

@@ -13,11 +13,11 @@ namespace Milena.Connectors.S3.Iceberg;
 /// <param name="kept">How many versions keep their files.</param>
 internal sealed class TableFolder(Bucket bucket, string folder, int kept)
 {
-    public string Location => AddressOf(folder);
+    public string Location => GetAddress(folder);
 
     private string Hint => $"{folder}/metadata/version-hint.text";
 
-    public string AddressOf(string name) => $"{bucket.Address}/{name}";
+    public string GetAddress(string name) => $"{bucket.Address}/{name}";
 
     /// <summary>Finds the newest version. Makes it visible to readers if its writer has not got to that.</summary>
     /// <param name="known">Saves a request if it is still the hint's.</param>
@@ -26,9 +26,9 @@ internal sealed class TableFolder(Bucket bucket, string folder, int kept)
         while (true)
         {
             var hint = await bucket.FindAsync(Hint, cancellation);
-            var hinted = hint is null ? 0 : NumberOf(hint);
+            var hinted = hint is null ? 0 : ParseVersionHint(hint);
             var newest = await LoadHintedVersionAsync(hinted, known, cancellation);
-            while (await FindAsync(newest.Number + 1, cancellation) is { } next)
+            while (await FindVersionAsync(newest.Number + 1, cancellation) is { } next)
             {
                 newest = next;
             }
@@ -44,40 +44,40 @@ internal sealed class TableFolder(Bucket bucket, string folder, int kept)
 
     /// <returns>False if another task has made that commit.</returns>
     public Task<bool> TryCreateAsync(TableVersion version, CancellationToken cancellation) =>
-        bucket.TryReplaceAsync(NameOf(version.Number), version.ToBytes(), before: null, cancellation);
+        bucket.TryReplaceAsync(GetMetadataName(version.Number), version.ToBytes(), before: null, cancellation);
 
     /// <returns>Its address.</returns>
     public async Task<string> PutAsync(string file, byte[] bytes, CancellationToken cancellation)
     {
         await bucket.PutAsync($"{folder}/metadata/{file}", new MemoryStream(bytes), cancellation);
-        return AddressOf($"{folder}/metadata/{file}");
+        return GetAddress($"{folder}/metadata/{file}");
     }
 
     public async Task<byte[]> ReadAsync(string address, CancellationToken cancellation)
     {
-        var file = await bucket.FindAsync(NameAt(address), cancellation);
+        var file = await bucket.FindAsync(GetObjectName(address), cancellation);
         return file?.Bytes ?? throw new ConnectException($"The table's file {address} is missing.");
     }
 
-    public Task DeleteAsync(string address, CancellationToken cancellation) => bucket.DeleteAsync(NameAt(address), cancellation);
+    public Task DeleteAsync(string address, CancellationToken cancellation) => bucket.DeleteAsync(GetObjectName(address), cancellation);
 
     /// <summary>Deletes the version that a commit has pushed out, its list, and the manifests that the version after it has merged.</summary>
     public async Task CleanAsync(long committed, CancellationToken cancellation)
     {
-        if (committed <= kept || await FindAsync(committed - kept, cancellation) is not { } old)
+        if (committed <= kept || await FindVersionAsync(committed - kept, cancellation) is not { } old)
         {
             return;
         }
 
         // Another task may be deleting the later version. Then it is unknown what was merged, and the manifests stay.
-        if (await FindListAsync(old, cancellation) is { } before
-            && await FindListAsync(await FindAsync(old.Number + 1, cancellation), cancellation) is { } after)
+        if (await FindManifestListAsync(old, cancellation) is { } before
+            && await FindManifestListAsync(await FindVersionAsync(old.Number + 1, cancellation), cancellation) is { } after)
         {
             await Task.WhenAll(before.Except(after).Select(merged => DeleteAsync(merged.Path, cancellation)));
         }
 
         await DeleteAsync(old.ManifestList!, cancellation);
-        await bucket.DeleteAsync(NameOf(old.Number), cancellation);
+        await bucket.DeleteAsync(GetMetadataName(old.Number), cancellation);
     }
 
     private async Task<TableVersion> LoadHintedVersionAsync(
@@ -93,38 +93,38 @@ internal sealed class TableFolder(Bucket bucket, string folder, int kept)
             return known;
         }
 
-        return await FindAsync(hinted, cancellation)
+        return await FindVersionAsync(hinted, cancellation)
             ?? throw new ConnectException($"The table {Location} has no version {hinted}, which its version-hint.text names.");
     }
 
-    private async Task<IEnumerable<Manifest>?> FindListAsync(TableVersion? version, CancellationToken cancellation)
+    private async Task<IEnumerable<Manifest>?> FindManifestListAsync(TableVersion? version, CancellationToken cancellation)
     {
         if (version is null)
         {
             return null;
         }
 
-        var list = await bucket.FindAsync(NameAt(version.ManifestList!), cancellation);
+        var list = await bucket.FindAsync(GetObjectName(version.ManifestList!), cancellation);
         return list is null ? null : Manifests.ReadList(list.Bytes);
     }
 
-    private async Task<TableVersion?> FindAsync(long number, CancellationToken cancellation)
+    private async Task<TableVersion?> FindVersionAsync(long number, CancellationToken cancellation)
     {
-        var file = await bucket.FindAsync(NameOf(number), cancellation);
+        var file = await bucket.FindAsync(GetMetadataName(number), cancellation);
         return file is null ? null : TableVersion.Read(number, file.Bytes, Location);
     }
 
-    private long NumberOf(ObjectText hint)
+    private long ParseVersionHint(ObjectText hint)
     {
         if (!long.TryParse(hint.Bytes, CultureInfo.InvariantCulture, out var number) || number <= 0)
         {
-            throw new ConnectException($"{AddressOf(Hint)} has no number of a version.");
+            throw new ConnectException($"{GetAddress(Hint)} has no number of a version.");
         }
 
         return number;
     }
 
-    private string NameOf(long number) => $"{folder}/metadata/v{number}.metadata.json";
+    private string GetMetadataName(long number) => $"{folder}/metadata/v{number}.metadata.json";
 
-    private string NameAt(string address) => address[(bucket.Address.Length + 1)..];
+    private string GetObjectName(string address) => address[(bucket.Address.Length + 1)..];
 }

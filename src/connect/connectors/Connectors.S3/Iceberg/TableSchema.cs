@@ -11,7 +11,7 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
     /// <summary>A limit, because objects whose member names are data would create ever more columns.</summary>
     private const int MaxIds = 5000;
 
-    private const string Decimal = "decimal(";
+    private const string DecimalPrefix = "decimal(";
 
     private static readonly (string Name, Schema Schema)[] Primitives =
     [
@@ -20,7 +20,7 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
         ("timestamptz", LogicalTypes.TimestampSchema),
     ];
 
-    private readonly JsonObject _root = StructOf(fields);
+    private readonly JsonObject _root = CreateStructType(fields);
 
     public static TableSchema Empty { get; } = new([], 0);
 
@@ -31,16 +31,16 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
     public JsonObject ToJson(int id) => new() { ["type"] = "struct", ["schema-id"] = id, ["fields"] = Fields };
 
     /// <summary>Tells readers which column a name means in a file without field ids. Tables may have such files from earlier releases.</summary>
-    public string ToNameMapping() => MappingOf(_root).ToJsonString();
+    public string ToNameMapping() => CreateNameMapping(_root).ToJsonString();
 
-    public Schema ToSchema() => SchemaOf(_root);
+    public Schema ToSchema() => ToConnectSchema(_root);
 
     /// <summary>A sentence about a column that query engines cannot read; null if there is none.</summary>
-    public string? FindProblem() => ColumnNames.FindProblem(ColumnsOf(_root, []), acceptedId: 0);
+    public string? FindProblem() => ColumnNames.FindProblem(ListColumns(_root, []), acceptedId: 0);
 
     /// <summary>The field ids of a file whose columns the table has, in the order of the elements of its Parquet schema.</summary>
     /// <returns>Null for the repeated group within a list or a map, which has no id.</returns>
-    public IEnumerable<int?> IdsOf(Schema file) => IdsOf(file, _root);
+    public IEnumerable<int?> GetFieldIds(Schema file) => GetFieldIds(file, _root);
 
     /// <summary>Adds the columns of a file, and widens int to long and float to double.</summary>
     /// <param name="settled">
@@ -54,7 +54,7 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
         var root = _root.DeepClone().AsObject();
         var highestId = lastId;
         MergeFields(root, file, "");
-        if (highestId > lastId && ColumnNames.FindProblem(ColumnsOf(root, []), lastId) is { } problem)
+        if (highestId > lastId && ColumnNames.FindProblem(ListColumns(root, []), lastId) is { } problem)
         {
             throw new DataException(
                 $"{problem} Query engines could not read a table with it. The transforms Flatten and ReplaceField rename or drop a field.");
@@ -96,12 +96,12 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
 
         void MergeType(JsonObject owner, string key, int id, Schema schema, string path)
         {
-            var tableType = NameOf(owner[key]);
-            var fileType = NameOf(schema);
+            var tableType = GetTypeName(owner[key]);
+            var fileType = GetTypeName(schema);
             switch (tableType, fileType)
             {
                 case (null, "struct"):
-                    owner[key] = StructOf([]);
+                    owner[key] = CreateStructType([]);
                     break;
                 case (null, "list"):
                     owner[key] = new JsonObject { ["type"] = fileType, ["element-id"] = NextId(), ["element-required"] = false };
@@ -127,7 +127,7 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
                 MergeFields(owner[key]!.AsObject(), schema, $"{path}.");
             }
 
-            foreach (var part in PartsOf(owner[key]))
+            foreach (var part in GetChildKeys(owner[key]))
             {
                 var inner = owner[key]!.AsObject();
                 var partSchema = part == "key" ? schema.KeySchema! : schema.ValueSchema!;
@@ -150,10 +150,10 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
             case SchemaType.Struct:
                 return FitStruct(guessed, type);
             case SchemaType.Array:
-                var elementType = NameOf(type) == "list" ? type!["element"] : null;
+                var elementType = GetTypeName(type) == "list" ? type!["element"] : null;
                 var item = Fit(guessed.ValueSchema!, elementType);
                 return item is null ? null : Schema.OfArray(item).Optional();
-            case SchemaType.Int64 when guessed.Name is null && !SchemaGuess.IsLarge(guessed) && NameOf(type) == "double":
+            case SchemaType.Int64 when guessed.Name is null && !SchemaGuess.IsLarge(guessed) && GetTypeName(type) == "double":
                 return Schema.Float64.Optional();
         }
 
@@ -162,12 +162,12 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
             return guessed;
         }
 
-        return type is null ? null : SchemaOf(type);
+        return type is null ? null : ToConnectSchema(type);
     }
 
     private static Schema? FitStruct(Schema guessed, JsonNode? type)
     {
-        var columns = NameOf(type) == "struct" ? type!["fields"]!.AsArray() : [];
+        var columns = GetTypeName(type) == "struct" ? type!["fields"]!.AsArray() : [];
         var columnTypes = columns.ToDictionary(column => (string)column!["name"]!, column => column!["type"]);
         var fitted = new List<Field>();
         foreach (var field in guessed.Fields)
@@ -181,11 +181,11 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
         return fitted.Count == 0 ? null : Schema.OfStruct(null, fitted).Optional();
     }
 
-    private static JsonObject StructOf(JsonArray fields) => new() { ["type"] = "struct", ["fields"] = fields };
+    private static JsonObject CreateStructType(JsonArray fields) => new() { ["type"] = "struct", ["fields"] = fields };
 
-    private static string? NameOf(JsonNode? type) => (string?)(type is JsonObject nested ? nested["type"] : type);
+    private static string? GetTypeName(JsonNode? type) => (string?)(type is JsonObject nested ? nested["type"] : type);
 
-    private static string[] PartsOf(JsonNode? type) => NameOf(type) switch
+    private static string[] GetChildKeys(JsonNode? type) => GetTypeName(type) switch
     {
         "list" => ["element"],
         "map" => ["key", "value"],
@@ -193,7 +193,7 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
     };
 
     /// <summary>The type of the column that <see cref="ParquetRow"/> writes for a schema.</summary>
-    private static string NameOf(Schema schema) => (schema.Name, schema.Type) switch
+    private static string GetTypeName(Schema schema) => (schema.Name, schema.Type) switch
     {
         (_, SchemaType.Struct) => "struct",
         (_, SchemaType.Array) => "list",
@@ -201,7 +201,7 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
         (_, SchemaType.Int8 or SchemaType.Int16) => "int",
         (LogicalTypes.Decimal, SchemaType.Bytes) when ParquetRow.IsText(schema) => "string",
         (LogicalTypes.Decimal, SchemaType.Bytes) => string.Create(
-            CultureInfo.InvariantCulture, $"{Decimal}{ParquetRow.DecimalDigits}, {LogicalTypes.ScaleOf(schema)})"),
+            CultureInfo.InvariantCulture, $"{DecimalPrefix}{ParquetRow.DecimalDigits}, {LogicalTypes.ScaleOf(schema)})"),
         _ => GetPrimitiveName(schema),
     };
 
@@ -212,51 +212,51 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
         return ofSameType.Last(primitive => primitive.Schema.Name is null || primitive.Schema.Name == schema.Name).Name;
     }
 
-    private static Schema SchemaOf(JsonNode type)
+    private static Schema ToConnectSchema(JsonNode type)
     {
-        var name = NameOf(type)!;
+        var name = GetTypeName(type)!;
         var schema = name switch
         {
             "struct" => Schema.OfStruct(null, [.. type["fields"]!.AsArray().Select(ToField)]),
-            "list" => Schema.OfArray(SchemaOf(type["element"]!)),
-            "map" => Schema.OfMap(SchemaOf(type["key"]!), SchemaOf(type["value"]!)),
-            _ when name.StartsWith(Decimal, StringComparison.Ordinal) => LogicalTypes.DecimalSchema(ParseScale(name)),
+            "list" => Schema.OfArray(ToConnectSchema(type["element"]!)),
+            "map" => Schema.OfMap(ToConnectSchema(type["key"]!), ToConnectSchema(type["value"]!)),
+            _ when name.StartsWith(DecimalPrefix, StringComparison.Ordinal) => LogicalTypes.DecimalSchema(ParseScale(name)),
             _ => Primitives.Single(primitive => primitive.Name == name).Schema,
         };
         return schema.Optional();
 
-        static Field ToField(JsonNode? column) => new((string)column!["name"]!, SchemaOf(column["type"]!));
+        static Field ToField(JsonNode? column) => new((string)column!["name"]!, ToConnectSchema(column["type"]!));
 
         static int ParseScale(string name) => int.Parse(name.Split(',', ')')[1], CultureInfo.InvariantCulture);
     }
 
-    private static IEnumerable<(int Id, string Name, JsonNode Type)> ChildrenOf(JsonNode type)
+    private static IEnumerable<(int Id, string Name, JsonNode Type)> GetChildren(JsonNode type)
     {
-        if (NameOf(type) == "struct")
+        if (GetTypeName(type) == "struct")
         {
             var columns = type["fields"]!.AsArray();
             return columns.Select(column => ((int)column!["id"]!, (string)column["name"]!, column["type"]!));
         }
 
-        return PartsOf(type).Select(part => ((int)type[$"{part}-id"]!, part, type[part]!));
+        return GetChildKeys(type).Select(part => ((int)type[$"{part}-id"]!, part, type[part]!));
     }
 
-    private static IEnumerable<TableColumn> ColumnsOf(JsonNode type, string[] path)
+    private static IEnumerable<TableColumn> ListColumns(JsonNode type, string[] path)
     {
-        foreach (var child in ChildrenOf(type))
+        foreach (var child in GetChildren(type))
         {
             string[] childPath = [.. path, child.Name];
             yield return new TableColumn(child.Id, childPath);
-            foreach (var nested in ColumnsOf(child.Type, childPath))
+            foreach (var nested in ListColumns(child.Type, childPath))
             {
                 yield return nested;
             }
         }
     }
 
-    private static IEnumerable<int?> IdsOf(Schema schema, JsonNode type)
+    private static IEnumerable<int?> GetFieldIds(Schema schema, JsonNode type)
     {
-        var children = ChildrenOf(type).ToDictionary(child => child.Name);
+        var children = GetChildren(type).ToDictionary(child => child.Name);
         return schema.Type switch
         {
             SchemaType.Struct => schema.Fields.SelectMany(field => GetChildIds(field.Name, field.Schema)),
@@ -265,18 +265,18 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
             _ => [],
         };
 
-        IEnumerable<int?> GetChildIds(string name, Schema inner) => IdsOf(inner, children[name].Type).Prepend(children[name].Id);
+        IEnumerable<int?> GetChildIds(string name, Schema inner) => GetFieldIds(inner, children[name].Type).Prepend(children[name].Id);
     }
 
-    private static JsonArray MappingOf(JsonNode type)
+    private static JsonArray CreateNameMapping(JsonNode type)
     {
         var mapping = new JsonArray();
-        foreach (var (id, name, inner) in ChildrenOf(type))
+        foreach (var (id, name, inner) in GetChildren(type))
         {
             mapping.Add(new JsonObject { ["field-id"] = id, ["names"] = new JsonArray(name) });
             if (inner is JsonObject)
             {
-                mapping[^1]!["fields"] = MappingOf(inner);
+                mapping[^1]!["fields"] = CreateNameMapping(inner);
             }
         }
 

@@ -32,7 +32,7 @@ internal sealed class TableVersion
         Number = number;
         _json = json;
         Schema = TableSchema.Empty;
-        if (Last("schemas") is { } schema)
+        if (FindLastEntry("schemas") is { } schema)
         {
             Schema = new TableSchema(schema["fields"]!.DeepClone().AsArray(), (int)json["last-column-id"]!);
         }
@@ -44,7 +44,7 @@ internal sealed class TableVersion
     public TableSchema Schema { get; }
 
     /// <summary>The address of the current snapshot's list of manifests; null in version 0.</summary>
-    public string? ManifestList => (string?)Last("snapshots")?["manifest-list"];
+    public string? ManifestList => (string?)FindLastEntry("snapshots")?["manifest-list"];
 
     public static TableVersion Empty(string location) => new(0, new JsonObject
     {
@@ -86,7 +86,7 @@ internal sealed class TableVersion
 
     public Mark? FindMark(SinkPartition partition)
     {
-        var property = (string?)_json["properties"]![KeyOf(partition)];
+        var property = (string?)_json["properties"]![GetMarkKey(partition)];
         if (property?.Split(',', 3) is not [var next, var latestMs, var file])
         {
             return null;
@@ -101,7 +101,7 @@ internal sealed class TableVersion
         snapshot => (long)snapshot!["sequence-number"]! == attempt.Number && (string?)snapshot["manifest-list"] != attempt.ManifestList);
 
     /// <summary>The id that a schema has in the next version.</summary>
-    public int IdOf(TableSchema schema)
+    public int GetSchemaId(TableSchema schema)
     {
         var currentId = (int)_json["current-schema-id"]!;
         return schema == Schema ? currentId : currentId + 1;
@@ -112,7 +112,7 @@ internal sealed class TableVersion
     {
         var (schema, files, progress) = change;
         var json = _json.DeepClone().AsObject();
-        var parent = Last("snapshots");
+        var parent = FindLastEntry("snapshots");
         var number = Number + 1;
         // Readers refuse a history that goes back in time, and the clocks of two nodes may differ.
         nowMs = Math.Max(nowMs, (long?)parent?["timestamp-ms"] ?? 0);
@@ -124,7 +124,7 @@ internal sealed class TableVersion
             ["timestamp-ms"] = nowMs,
             ["manifest-list"] = manifestList,
             ["summary"] = summary,
-            ["schema-id"] = IdOf(schema),
+            ["schema-id"] = GetSchemaId(schema),
         };
         if (parent is not null)
         {
@@ -137,7 +137,7 @@ internal sealed class TableVersion
         snapshots.RemoveRange(0, Math.Max(0, snapshots.Count - Snapshots));
         if (schema != Schema)
         {
-            schemas.Add(schema.ToJson(IdOf(schema)));
+            schemas.Add(schema.ToJson(GetSchemaId(schema)));
             json["properties"]!["schema.name-mapping.default"] = schema.ToNameMapping();
         }
 
@@ -146,13 +146,13 @@ internal sealed class TableVersion
         if (progress is not null)
         {
             var (partition, mark) = progress.Value;
-            json["properties"]![KeyOf(partition)] = string.Create(CultureInfo.InvariantCulture, $"{mark.Next},{mark.LatestMs},{mark.File}");
+            json["properties"]![GetMarkKey(partition)] = string.Create(CultureInfo.InvariantCulture, $"{mark.Next},{mark.LatestMs},{mark.File}");
         }
 
         json["last-sequence-number"] = number;
         json["last-updated-ms"] = nowMs;
         json["last-column-id"] = schema.LastId;
-        json["current-schema-id"] = IdOf(schema);
+        json["current-schema-id"] = GetSchemaId(schema);
         json["current-snapshot-id"] = snapshot;
         json["refs"] = new JsonObject { ["main"] = new JsonObject { ["snapshot-id"] = snapshot, ["type"] = "branch" } };
         json["snapshot-log"] = new JsonArray([.. snapshots.Select(CreateSnapshotLogEntry)]);
@@ -184,7 +184,7 @@ internal sealed class TableVersion
         ["timestamp-ms"] = (long)snapshot["timestamp-ms"]!,
     };
 
-    private static string KeyOf(SinkPartition partition) => $"milena.offset.{partition.Topic}.{partition.Partition}";
+    private static string GetMarkKey(SinkPartition partition) => $"milena.offset.{partition.Topic}.{partition.Partition}";
 
-    private JsonNode? Last(string list) => _json[list]!.AsArray().LastOrDefault();
+    private JsonNode? FindLastEntry(string list) => _json[list]!.AsArray().LastOrDefault();
 }

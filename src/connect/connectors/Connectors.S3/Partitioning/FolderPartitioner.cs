@@ -10,13 +10,13 @@ internal abstract class FolderPartitioner
     public static FolderPartitioner From(ConfigValues config)
     {
         var delimiter = config.GetString(SinkConfig.DirectoryDelimiter);
-        return PartitionConfig.KindOf(config) switch
+        return PartitionConfig.GetPartitionerName(config) switch
         {
             PartitionConfig.ByField => new FieldPartitioner([.. config.GetList(PartitionConfig.Fields).Where(name => name.Length > 0)], delimiter),
             PartitionConfig.ByTime =>
                 new TimePartitioner(config, GetPathFormat(config), config.GetLong(PartitionConfig.Duration)),
-            PartitionConfig.ByDay => new TimePartitioner(config, TimePartitioner.Daily(delimiter), 0),
-            PartitionConfig.ByHour => new TimePartitioner(config, $"{TimePartitioner.Daily(delimiter)}{delimiter}'hour'=HH", 0),
+            PartitionConfig.ByDay => new TimePartitioner(config, TimePartitioner.GetDailyFormat(delimiter), 0),
+            PartitionConfig.ByHour => new TimePartitioner(config, $"{TimePartitioner.GetDailyFormat(delimiter)}{delimiter}'hour'=HH", 0),
             _ => new KafkaPartitioner(),
         };
     }
@@ -28,7 +28,7 @@ internal abstract class FolderPartitioner
     private static string GetPathFormat(ConfigValues config)
     {
         var format = config.Find(PartitionConfig.PathFormat);
-        return string.IsNullOrEmpty(format) ? $"{TimePartitioner.Daily("/")}/'hour'=HH" : format;
+        return string.IsNullOrEmpty(format) ? $"{TimePartitioner.GetDailyFormat("/")}/'hour'=HH" : format;
     }
 }
 
@@ -52,7 +52,7 @@ internal sealed class KafkaPartitioner : FolderPartitioner
 internal sealed class FieldPartitioner : FolderPartitioner
 {
     private readonly IReadOnlyList<string> _fields;
-    private readonly string _between;
+    private readonly string _delimiter;
 
     /// <exception cref="ConfigException">No field is named.</exception>
     public FieldPartitioner(IReadOnlyList<string> fields, string delimiter)
@@ -63,13 +63,13 @@ internal sealed class FieldPartitioner : FolderPartitioner
         }
 
         _fields = fields;
-        _between = delimiter;
+        _delimiter = delimiter;
     }
 
     public override string FolderOf(SinkRecord record, DateTimeOffset time) =>
-        string.Join(_between, _fields.Select(field => $"{field}={TextOf(field, RecordFields.Find(record.Value, field))}"));
+        string.Join(_delimiter, _fields.Select(field => $"{field}={FormatFieldValue(field, RecordFields.Find(record.Value, field))}"));
 
-    private static string TextOf(string field, object? value) => value switch
+    private static string FormatFieldValue(string field, object? value) => value switch
     {
         null => "null",
         string text => text,
@@ -87,7 +87,7 @@ internal sealed class TimePartitioner : FolderPartitioner
     private readonly DatePattern _pattern;
     private readonly bool _hasFractions;
     private readonly TimeZoneInfo _zone;
-    private readonly long _duration;
+    private readonly long _durationTicks;
     private (DateTimeOffset Time, string Folder) _last;
 
     /// <param name="duration">The period in milliseconds; zero or less for the smallest unit of the format.</param>
@@ -103,7 +103,7 @@ internal sealed class TimePartitioner : FolderPartitioner
         _pattern = new DatePattern(format, DateDialect.Joda);
         _hasFractions = _pattern.Parts.Any(part => part.Letter == 'S');
         _zone = Zones.Find(config.GetString(PartitionConfig.TimeZone))!;
-        _duration = duration * TimeSpan.TicksPerMillisecond;
+        _durationTicks = duration * TimeSpan.TicksPerMillisecond;
         var language = config.GetString(PartitionConfig.Locale);
         var hasNames = _pattern.Parts.Any(part => part is { Letter: 'E' or 'a' or 'G' } or { Letter: 'M', Count: > 2 });
         if (hasNames && language.Length > 0 && !language.StartsWith("en", StringComparison.OrdinalIgnoreCase))
@@ -114,7 +114,7 @@ internal sealed class TimePartitioner : FolderPartitioner
         }
     }
 
-    public static string Daily(string delimiter) => $"'year'=YYYY{delimiter}'month'=MM{delimiter}'day'=dd";
+    public static string GetDailyFormat(string delimiter) => $"'year'=YYYY{delimiter}'month'=MM{delimiter}'day'=dd";
 
     public override string FolderOf(SinkRecord record, DateTimeOffset time)
     {
@@ -131,14 +131,14 @@ internal sealed class TimePartitioner : FolderPartitioner
 
     private DateTimeOffset GetPeriodStart(DateTimeOffset local)
     {
-        if (_duration <= 0)
+        if (_durationTicks <= 0)
         {
             return local;
         }
 
         // The first remainder is negative before 1970.
         var sinceEpoch = local.DateTime - DateTime.UnixEpoch;
-        var ticksIntoPeriod = ((sinceEpoch.Ticks % _duration) + _duration) % _duration;
+        var ticksIntoPeriod = ((sinceEpoch.Ticks % _durationTicks) + _durationTicks) % _durationTicks;
         return local.AddTicks(-ticksIntoPeriod);
     }
 }

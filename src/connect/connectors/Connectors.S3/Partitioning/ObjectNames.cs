@@ -10,9 +10,9 @@ internal sealed class ObjectNames(ConfigValues config)
     private const int MaxBytes = 1024;
     private const int ReservedSuffixBytes = 64;
 
-    private readonly string _top = config.GetString(SinkConfig.TopicsDir).Trim();
-    private readonly string _between = config.GetString(SinkConfig.DirectoryDelimiter);
-    private readonly string _inName = config.GetString(SinkConfig.FileDelimiter);
+    private readonly string _topicsDir = config.GetString(SinkConfig.TopicsDir).Trim();
+    private readonly string _directoryDelimiter = config.GetString(SinkConfig.DirectoryDelimiter);
+    private readonly string _fileDelimiter = config.GetString(SinkConfig.FileDelimiter);
     private readonly string _offsetFormat = $"D{config.GetInt(SinkConfig.OffsetWidth)}";
     private readonly string _affix = config.GetString(SinkConfig.Affix).ToUpperInvariant();
 
@@ -21,7 +21,7 @@ internal sealed class ObjectNames(ConfigValues config)
 
     /// <summary>The full path of a record's folder.</summary>
     /// <param name="folder">The part below the topic's folder.</param>
-    public string FolderOf(SinkRecord record, string folder)
+    public string GetFolderPath(SinkRecord record, string folder)
     {
         var schemaName = record.ValueSchema?.Name;
         if (_last is { } last && (last.Topic, last.Folder, last.Schema) == (record.Topic, folder, schemaName))
@@ -29,7 +29,7 @@ internal sealed class ObjectNames(ConfigValues config)
             return last.Whole;
         }
 
-        var path = Join(record, folder);
+        var path = BuildFolderPath(record, folder);
         _last = (record.Topic, folder, schemaName, path);
         return path;
     }
@@ -40,10 +40,10 @@ internal sealed class ObjectNames(ConfigValues config)
     /// </summary>
     /// <param name="offset">The number in the name.</param>
     /// <exception cref="DataException">No store would accept the name.</exception>
-    public string NameOf(SinkRecord record, string folder, long offset)
+    public string GetObjectName(SinkRecord record, string folder, long offset)
     {
-        var name = $"{folder}{_between}{record.Origin.Topic}{_inName}{record.Origin.Partition.ToString(CultureInfo.InvariantCulture)}"
-            + $"{_inName}{offset.ToString(_offsetFormat, CultureInfo.InvariantCulture)}";
+        var name = $"{folder}{_directoryDelimiter}{record.Origin.Topic}{_fileDelimiter}{record.Origin.Partition.ToString(CultureInfo.InvariantCulture)}"
+            + $"{_fileDelimiter}{offset.ToString(_offsetFormat, CultureInfo.InvariantCulture)}";
         if (Encoding.UTF8.GetByteCount(name) > MaxBytes - ReservedSuffixBytes)
         {
             throw new DataException($"The object's name would be longer than the {MaxBytes} bytes that stores take: {name[..100]}...");
@@ -58,19 +58,19 @@ internal sealed class ObjectNames(ConfigValues config)
         return name;
     }
 
-    private string Join(SinkRecord record, string folder)
+    private string BuildFolderPath(SinkRecord record, string folder)
     {
         var inTopic = _affix switch
         {
-            "PREFIX" => $"schema_name={record.ValueSchema?.Name ?? "null"}{_between}{folder}",
-            "SUFFIX" => $"{folder}{_between}schema_name={record.ValueSchema?.Name ?? "null"}",
+            "PREFIX" => $"schema_name={record.ValueSchema?.Name ?? "null"}{_directoryDelimiter}{folder}",
+            "SUFFIX" => $"{folder}{_directoryDelimiter}schema_name={record.ValueSchema?.Name ?? "null"}",
             _ => folder,
         };
-        if (_top.Length == 0)
+        if (_topicsDir.Length == 0)
         {
-            return $"{record.Topic}{_between}{inTopic}";
+            return $"{record.Topic}{_directoryDelimiter}{inTopic}";
         }
 
-        return $"{_top}{_between}{record.Topic}{_between}{inTopic}";
+        return $"{_topicsDir}{_directoryDelimiter}{record.Topic}{_directoryDelimiter}{inTopic}";
     }
 }

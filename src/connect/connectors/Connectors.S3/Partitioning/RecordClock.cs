@@ -13,8 +13,8 @@ internal enum TimeSource
 internal sealed class RecordClock(TimeSource source, string field)
 {
     /// <summary>The earliest time accepted, with a margin so that adding a zone's offset stays within the calendar.</summary>
-    private static readonly long First = DateTimeOffset.MinValue.AddDays(2).ToUnixTimeMilliseconds();
-    private static readonly long Last = DateTimeOffset.MaxValue.AddDays(-2).ToUnixTimeMilliseconds();
+    private static readonly long MinTimeMs = DateTimeOffset.MinValue.AddDays(2).ToUnixTimeMilliseconds();
+    private static readonly long MaxTimeMs = DateTimeOffset.MaxValue.AddDays(-2).ToUnixTimeMilliseconds();
 
     /// <summary>Whether time advances even without records.</summary>
     public bool IsWallclock => source == TimeSource.Wallclock;
@@ -28,7 +28,7 @@ internal sealed class RecordClock(TimeSource source, string field)
         var source = TimeSource.Record;
         if (ConfigCheck.IsGiven(config, PartitionConfig.Extractor) || PartitionConfig.IsByTime(config))
         {
-            var extractor = SinkConfig.ClassName(config.GetString(PartitionConfig.Extractor));
+            var extractor = SinkConfig.GetSimpleClassName(config.GetString(PartitionConfig.Extractor));
             source = Enum.Parse<TimeSource>(extractor.Replace("TimestampExtractor", "", StringComparison.Ordinal));
         }
 
@@ -37,14 +37,14 @@ internal sealed class RecordClock(TimeSource source, string field)
 
     /// <param name="now">The time of writing.</param>
     /// <exception cref="DataException">The record has no usable time.</exception>
-    public DateTimeOffset TimeOf(SinkRecord record, DateTimeOffset now) => source switch
+    public DateTimeOffset GetTime(SinkRecord record, DateTimeOffset now) => source switch
     {
         TimeSource.Wallclock => now,
         TimeSource.Record => record.Timestamp ?? throw new DataException("The record has no timestamp."),
-        _ => Read(RecordFields.Find(record.Value, field)),
+        _ => ConvertToTime(RecordFields.Find(record.Value, field)),
     };
 
-    private DateTimeOffset Read(object? value) => value switch
+    private DateTimeOffset ConvertToTime(object? value) => value switch
     {
         DateTime time => new DateTimeOffset(time.Ticks, TimeSpan.Zero),
         DateOnly date => new DateTimeOffset(date.ToDateTime(TimeOnly.MinValue), TimeSpan.Zero),
@@ -60,11 +60,11 @@ internal sealed class RecordClock(TimeSource source, string field)
             $"The field '{field}' has no time but {value ?? "null"}. It must be milliseconds since 1970 or a text such as 2026-05-01T12:00:00Z."),
     };
 
-    private static bool IsInRange(double ms) => ms > First && ms < Last;
+    private static bool IsInRange(double ms) => ms > MinTimeMs && ms < MaxTimeMs;
 
     private DateTimeOffset FromMs(long ms)
     {
-        if (ms < First || ms > Last)
+        if (ms < MinTimeMs || ms > MaxTimeMs)
         {
             throw new DataException(
                 $"The field '{field}' has {ms.ToString(CultureInfo.InvariantCulture)}, which is no time in milliseconds since 1970.");

@@ -34,14 +34,14 @@ internal static class Zones
     /// <summary>The next time at which a period ends, counted from midnight. The last one of a day ends with the day.</summary>
     public static DateTimeOffset NextPeriod(this TimeZoneInfo zone, DateTimeOffset now, TimeSpan period)
     {
-        var midnight = MidnightOf(zone, TimeZoneInfo.ConvertTime(now, zone).Date);
+        var midnight = GetStartOfDay(zone, TimeZoneInfo.ConvertTime(now, zone).Date);
         var elapsedPeriods = Math.Floor((now - midnight) / period);
         var next = midnight + ((elapsedPeriods + 1) * period);
-        var tomorrow = MidnightOf(zone, TimeZoneInfo.ConvertTime(now, zone).Date.AddDays(1));
+        var tomorrow = GetStartOfDay(zone, TimeZoneInfo.ConvertTime(now, zone).Date.AddDays(1));
         return next < tomorrow ? next : tomorrow;
     }
 
-    private static DateTimeOffset MidnightOf(TimeZoneInfo zone, DateTime date)
+    private static DateTimeOffset GetStartOfDay(TimeZoneInfo zone, DateTime date)
     {
         while (zone.IsInvalidTime(date))
         {

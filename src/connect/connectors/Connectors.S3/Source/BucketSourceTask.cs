@@ -9,7 +9,7 @@ internal sealed class BucketSourceTask(StoreKind kind) : SourceTask
     private ConfigValues _config = null!;
     private Bucket? _bucket;
     private ReadPlan _plan = null!;
-    private Queue<SinkObject> _next = [];
+    private Queue<SinkObject> _pendingObjects = [];
     private IAsyncEnumerator<SourceRecord>? _records;
     private bool _isIdle;
 
@@ -66,28 +66,28 @@ internal sealed class BucketSourceTask(StoreKind kind) : SourceTask
     {
         try
         {
-            if (_next.Count == 0)
+            if (_pendingObjects.Count == 0)
             {
                 var delay = _isIdle ? _config.GetMs(kind.PollInterval) : TimeSpan.Zero;
                 await Task.Delay(delay, cancellation);
                 _isIdle = false;
-                _next = new Queue<SinkObject>(await _plan.NextAsync(cancellation));
-                _isIdle = _next.Count == 0;
+                _pendingObjects = new Queue<SinkObject>(await _plan.NextAsync(cancellation));
+                _isIdle = _pendingObjects.Count == 0;
             }
 
-            if (!_next.TryPeek(out var sinkObject))
+            if (!_pendingObjects.TryPeek(out var sinkObject))
             {
                 return null;
             }
 
             var copy = await ObjectCopy.FetchAsync(_bucket!, sinkObject, cancellation);
-            _next.Dequeue();
-            return RecordsOf(sinkObject, copy).GetAsyncEnumerator(CancellationToken.None);
+            _pendingObjects.Dequeue();
+            return ReadRecordsAsync(sinkObject, copy).GetAsyncEnumerator(CancellationToken.None);
         }
         catch (FileNotFoundException)
         {
             // The object was deleted after the listing, so list again.
-            _next.Clear();
+            _pendingObjects.Clear();
             _isIdle = true;
             return null;
         }
@@ -98,10 +98,10 @@ internal sealed class BucketSourceTask(StoreKind kind) : SourceTask
         }
     }
 
-    private async IAsyncEnumerable<SourceRecord> RecordsOf(SinkObject stored, ObjectCopy copy)
+    private async IAsyncEnumerable<SourceRecord> ReadRecordsAsync(SinkObject stored, ObjectCopy copy)
     {
         using var owned = copy;
-        var partition = ReadPosition.PartitionOf(stored.Series);
+        var partition = ReadPosition.CreateSourcePartition(stored.Series);
         var position = _plan.Positions[stored.Series];
         var number = stored.Offset;
 
@@ -131,7 +131,7 @@ internal sealed class BucketSourceTask(StoreKind kind) : SourceTask
             position = position with { Object = stored.Offset, Next = number, IsDone = false };
         }
 
-        position = position.Behind(stored);
+        position = position.AdvancePast(stored);
         _plan.Positions[stored.Series] = position;
         if (pending is not null)
         {

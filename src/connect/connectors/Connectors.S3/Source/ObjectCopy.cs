@@ -43,29 +43,29 @@ internal sealed class ObjectCopy(SinkObject original) : IDisposable
             await CheckCountsAsync(context, config);
         }
 
-        await using var values = Open(original.Values, context, config);
-        await using var keys = Open(original.Keys, context, config);
-        await using var headers = Open(original.Headers, context, config);
-        while (await MoveAsync(values ?? keys!, original.Main))
+        await using var values = OpenReader(original.Values, context, config);
+        await using var keys = OpenReader(original.Keys, context, config);
+        await using var headers = OpenReader(original.Headers, context, config);
+        while (await MoveNextAsync(values ?? keys!, original.Main))
         {
             SchemaAndValue key = default;
             if (keys is not null)
             {
                 // Without values, the loop's condition has advanced the keys.
-                key = values is null ? keys.Current : await NextOfAsync(keys, original.Keys!);
+                key = values is null ? keys.Current : await ReadRequiredAsync(keys, original.Keys!);
             }
 
             if (original.Keys?.Format == FormatConfig.Parquet)
             {
-                key = FieldOf(key.Value, "key", original.Keys);
+                key = GetField(key.Value, "key", original.Keys);
             }
 
             var value = values?.Current ?? default;
             List<Header>? recordHeaders = null;
             if (headers is not null)
             {
-                var storedHeaders = await NextOfAsync(headers, original.Headers!);
-                recordHeaders = HeadersOf(storedHeaders.Value, original.Headers!);
+                var storedHeaders = await ReadRequiredAsync(headers, original.Headers!);
+                recordHeaders = ParseHeaders(storedHeaders.Value, original.Headers!);
             }
 
             yield return new StoredRecord(key, value, recordHeaders ?? []);
@@ -90,7 +90,7 @@ internal sealed class ObjectCopy(SinkObject original) : IDisposable
         return new MemoryStream((int)size);
     }
 
-    private static async ValueTask<bool> MoveAsync(IAsyncEnumerator<SchemaAndValue> reader, SinkObjectPart part)
+    private static async ValueTask<bool> MoveNextAsync(IAsyncEnumerator<SchemaAndValue> reader, SinkObjectPart part)
     {
         try
         {
@@ -99,43 +99,43 @@ internal sealed class ObjectCopy(SinkObject original) : IDisposable
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             // The libraries report damaged input with errors of every kind.
-            throw Damaged(part, e.Message, e);
+            throw CreateDamageError(part, e.Message, e);
         }
     }
 
-    private static async ValueTask<SchemaAndValue> NextOfAsync(IAsyncEnumerator<SchemaAndValue> reader, SinkObjectPart part)
+    private static async ValueTask<SchemaAndValue> ReadRequiredAsync(IAsyncEnumerator<SchemaAndValue> reader, SinkObjectPart part)
     {
-        if (!await MoveAsync(reader, part))
+        if (!await MoveNextAsync(reader, part))
         {
-            throw Damaged(part, "It has fewer records than the object that it belongs to.");
+            throw CreateDamageError(part, "It has fewer records than the object that it belongs to.");
         }
 
         return reader.Current;
     }
 
-    private static ConnectException Damaged(SinkObjectPart part, string reason, Exception? cause = null) =>
+    private static ConnectException CreateDamageError(SinkObjectPart part, string reason, Exception? cause = null) =>
         new($"The object {part.Listed.Name} cannot be read: {reason} Replace or delete it to go on.", cause);
 
-    private static SchemaAndValue FieldOf(object? value, string name, SinkObjectPart part) => value switch
+    private static SchemaAndValue GetField(object? value, string name, SinkObjectPart part) => value switch
     {
         Struct fields when fields.Schema.FieldOf(name) is { } field => new SchemaAndValue(field.Schema, fields[name]),
         IReadOnlyDictionary<object, object?> fields when fields.TryGetValue(name, out var found) => new SchemaAndValue(null, found),
-        _ => throw Damaged(part, $"A record has no field '{name}'."),
+        _ => throw CreateDamageError(part, $"A record has no field '{name}'."),
     };
 
-    private static List<Header> HeadersOf(object? value, SinkObjectPart part)
+    private static List<Header> ParseHeaders(object? value, SinkObjectPart part)
     {
-        var unwrapped = value is IReadOnlyList<object?> ? value : FieldOf(value, "headers", part).Value;
+        var unwrapped = value is IReadOnlyList<object?> ? value : GetField(value, "headers", part).Value;
         if (unwrapped is not IReadOnlyList<object?> list)
         {
-            throw Damaged(part, "A record has no list of headers.");
+            throw CreateDamageError(part, "A record has no list of headers.");
         }
 
         var headers = new List<Header>(list.Count);
         foreach (var item in list)
         {
-            var name = FieldOf(item, "key", part).Value as string ?? throw Damaged(part, "A header has no name.");
-            headers.Add(new Header(name, Schema.String.Optional(), FieldOf(item, "value", part).Value));
+            var name = GetField(item, "key", part).Value as string ?? throw CreateDamageError(part, "A header has no name.");
+            headers.Add(new Header(name, Schema.String.Optional(), GetField(item, "value", part).Value));
         }
 
         return headers;
@@ -147,9 +147,9 @@ internal sealed class ObjectCopy(SinkObject original) : IDisposable
         var counts = new Dictionary<SinkObjectPart, long>();
         foreach (var part in _contents.Keys)
         {
-            await using var reader = Open(part, context, config)!;
+            await using var reader = OpenReader(part, context, config)!;
             counts[part] = 0;
-            while (await MoveAsync(reader, part))
+            while (await MoveNextAsync(reader, part))
             {
                 counts[part]++;
             }
@@ -157,17 +157,17 @@ internal sealed class ObjectCopy(SinkObject original) : IDisposable
 
         if (counts.Keys.FirstOrDefault(part => counts[part] != counts[original.Main]) is { } other)
         {
-            throw Damaged(
+            throw CreateDamageError(
                 original.Main,
                 $"It has {counts[original.Main]} records, and {other.Listed.Name} has {counts[other]}. "
                 + $"A key or a value may hold the {FormatConfig.BytesSeparator}.");
         }
     }
 
-    private IAsyncEnumerator<SchemaAndValue>? Open(SinkObjectPart? part, ISourceTaskContext context, ConfigValues config) =>
-        part is null ? null : ValuesOf(part, context, config).GetAsyncEnumerator();
+    private IAsyncEnumerator<SchemaAndValue>? OpenReader(SinkObjectPart? part, ISourceTaskContext context, ConfigValues config) =>
+        part is null ? null : ReadValuesAsync(part, context, config).GetAsyncEnumerator();
 
-    private async IAsyncEnumerable<SchemaAndValue> ValuesOf(SinkObjectPart part, ISourceTaskContext context, ConfigValues config)
+    private async IAsyncEnumerable<SchemaAndValue> ReadValuesAsync(SinkObjectPart part, ISourceTaskContext context, ConfigValues config)
     {
         _contents[part].Position = 0;
         await using var unpacked = part.IsGzip ? new GZipStream(_contents[part], CompressionMode.Decompress, leaveOpen: true) : null;
@@ -175,9 +175,9 @@ internal sealed class ObjectCopy(SinkObject original) : IDisposable
         var values = part.Format switch
         {
             FormatConfig.Parquet => ParquetValues.ReadAsync(content),
-            FormatConfig.Avro => StreamValues.OfAvro(content, context).ToAsyncEnumerable(),
-            FormatConfig.Json => StreamValues.OfJson(content).ToAsyncEnumerable(),
-            _ => StreamValues.OfBytes(content, Encoding.UTF8.GetBytes(BytesFormat.SeparatorOf(config))).ToAsyncEnumerable(),
+            FormatConfig.Avro => StreamValues.ReadAvro(content, context).ToAsyncEnumerable(),
+            FormatConfig.Json => StreamValues.ReadJson(content).ToAsyncEnumerable(),
+            _ => StreamValues.ReadBytes(content, Encoding.UTF8.GetBytes(BytesFormat.GetSeparator(config))).ToAsyncEnumerable(),
         };
         await foreach (var value in values)
         {

@@ -12,7 +12,7 @@ internal static class ParquetValues
     public static async IAsyncEnumerable<SchemaAndValue> ReadAsync(Stream content)
     {
         await using var file = await ParquetReader.CreateAsync(content, new ParquetOptions { UseDateOnlyTypeForDates = true, UseBigDecimal = true });
-        var row = StructOf(file.Schema.Fields, isOptional: false, 0, 0);
+        var row = CreateStructNode(file.Schema.Fields, isOptional: false, 0, 0);
         for (var index = 0; index < file.RowGroupCount; index++)
         {
             using var group = file.OpenRowGroupReader(index);
@@ -23,12 +23,12 @@ internal static class ParquetValues
 
             for (var i = 0; i < group.RowCount; i++)
             {
-                yield return new SchemaAndValue(row.Schema, Read(row));
+                yield return new SchemaAndValue(row.Schema, ReadValue(row));
             }
         }
     }
 
-    private static object? Read(Node node)
+    private static object? ReadValue(Node node)
     {
         var first = node.Columns[0];
         if (node.Inner.Count == 0)
@@ -56,7 +56,7 @@ internal static class ParquetValues
             var fields = new Struct(node.Schema);
             for (var i = 0; i < node.Inner.Count; i++)
             {
-                fields[node.Schema.Fields[i].Name] = Read(node.Inner[i]);
+                fields[node.Schema.Fields[i].Name] = ReadValue(node.Inner[i]);
             }
 
             return fields;
@@ -65,7 +65,7 @@ internal static class ParquetValues
         var items = new List<object?>();
         do
         {
-            items.AddRange(node.Inner.Select(Read));
+            items.AddRange(node.Inner.Select(ReadValue));
         }
         while (first.Repetition > node.Repetition);
 
@@ -78,14 +78,14 @@ internal static class ParquetValues
         return items;
     }
 
-    private static Node StructOf(IReadOnlyList<Field> fields, bool isOptional, int definition, int repetition)
+    private static Node CreateStructNode(IReadOnlyList<Field> fields, bool isOptional, int definition, int repetition)
     {
-        var inner = fields.Select(field => NodeOf(field, definition, repetition)).ToList();
+        var inner = fields.Select(field => CreateNode(field, definition, repetition)).ToList();
         var schema = Schema.OfStruct(null, [.. fields.Zip(inner, (field, node) => new Connect.Api.Field(field.Name, node.Schema))]);
         return new Node(schema with { IsOptional = isOptional }, definition, repetition, inner, [.. inner.SelectMany(node => node.Columns)]);
     }
 
-    private static Node NodeOf(Field field, int definition, int repetition)
+    private static Node CreateNode(Field field, int definition, int repetition)
     {
         if (field.IsNullable)
         {
@@ -95,23 +95,23 @@ internal static class ParquetValues
         switch (field)
         {
             case StructField nested:
-                return StructOf(nested.Fields, field.IsNullable, definition, repetition);
+                return CreateStructNode(nested.Fields, field.IsNullable, definition, repetition);
             case ListField list:
-                var item = NodeOf(list.Item, definition + 1, repetition + 1);
+                var item = CreateNode(list.Item, definition + 1, repetition + 1);
                 return new Node(Schema.OfArray(item.Schema) with { IsOptional = field.IsNullable }, definition, repetition, [item], item.Columns);
             case MapField map:
-                var key = NodeOf(map.Key, definition + 1, repetition + 1);
-                var value = NodeOf(map.Value, definition + 1, repetition + 1);
+                var key = CreateNode(map.Key, definition + 1, repetition + 1);
+                var value = CreateNode(map.Value, definition + 1, repetition + 1);
                 var schema = Schema.OfMap(key.Schema with { IsOptional = false }, value.Schema) with { IsOptional = field.IsNullable };
                 return new Node(schema, definition, repetition, [key, value], [.. key.Columns, .. value.Columns]);
-            case DataField data when data.MaxDefinitionLevel == definition && data.MaxRepetitionLevel == repetition && ColumnOf(data) is { } column:
+            case DataField data when data.MaxDefinitionLevel == definition && data.MaxRepetitionLevel == repetition && CreateColumn(data) is { } column:
                 return new Node(column.Schema with { IsOptional = field.IsNullable }, definition, repetition, [], [column]);
             default:
                 throw new DataException($"The column {field.Path} has a type or a layout that the sink does not write.");
         }
     }
 
-    private static Column? ColumnOf(DataField field)
+    private static Column? CreateColumn(DataField field)
     {
         return field switch
         {
@@ -169,12 +169,12 @@ internal static class ParquetValues
         private T[] _values = [];
         private int[] _definitions = [];
         private int[] _repetitions = [];
-        private int _entry;
-        private int _value;
+        private int _entryIndex;
+        private int _valueIndex;
 
-        public override int Definition => _definitions[_entry];
+        public override int Definition => _definitions[_entryIndex];
 
-        public override int Repetition => _entry < _repetitions.Length ? _repetitions[_entry] : 0;
+        public override int Repetition => _entryIndex < _repetitions.Length ? _repetitions[_entryIndex] : 0;
 
         public override async Task LoadAsync(ParquetRowGroupReader group)
         {
@@ -182,24 +182,24 @@ internal static class ParquetValues
             _values = new T[count];
             _definitions = new int[count];
             _repetitions = new int[count];
-            _entry = 0;
-            _value = 0;
+            _entryIndex = 0;
+            _valueIndex = 0;
             await group.ReadRawAsync<T>(
-                dataField, _values, LevelsOf(_definitions, dataField.MaxDefinitionLevel), LevelsOf(_repetitions, dataField.MaxRepetitionLevel));
+                dataField, _values, GetLevelBuffer(_definitions, dataField.MaxDefinitionLevel), GetLevelBuffer(_repetitions, dataField.MaxRepetitionLevel));
         }
 
         public override object? Take()
         {
-            var definition = _definitions[_entry++];
+            var definition = _definitions[_entryIndex++];
             if (definition != dataField.MaxDefinitionLevel)
             {
                 return null;
             }
 
-            return convert(_values[_value++]);
+            return convert(_values[_valueIndex++]);
         }
 
         /// <returns>Null where the file leaves them out.</returns>
-        private static Memory<int>? LevelsOf(int[] levels, int maxLevel) => maxLevel == 0 ? default(Memory<int>?) : levels.AsMemory();
+        private static Memory<int>? GetLevelBuffer(int[] levels, int maxLevel) => maxLevel == 0 ? default(Memory<int>?) : levels.AsMemory();
     }
 }

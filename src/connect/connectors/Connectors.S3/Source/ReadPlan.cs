@@ -9,13 +9,13 @@ namespace Milena.Connectors.S3;
 internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, ConfigValues config)
 {
     private readonly SinkObjects _names = new(config);
-    private readonly bool? _wantsKeys = Choice(config, FormatConfig.StoresKeys);
-    private readonly bool? _wantsHeaders = Choice(config, FormatConfig.StoresHeaders);
+    private readonly bool? _wantsKeys = FindBoolean(config, FormatConfig.StoresKeys);
+    private readonly bool? _wantsHeaders = FindBoolean(config, FormatConfig.StoresHeaders);
 
     private readonly (int TaskIndex, int TaskCount) _share = ParseShare(config);
 
     /// <summary>The objects of the last listing that are not the sink's; null before the first.</summary>
-    private HashSet<string>? _others;
+    private HashSet<string>? _foreignNames;
 
     /// <summary>The read position of each <see cref="SinkObject.Series"/>.</summary>
     public Dictionary<string, ReadPosition> Positions { get; } = [];
@@ -23,16 +23,16 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
     /// <returns>The objects with unread records, those of each partition in the order of their offsets.</returns>
     public async Task<IReadOnlyList<SinkObject>> NextAsync(CancellationToken cancellation)
     {
-        var unread = (await ListAsync(cancellation)).Where(IsUnread);
-        var newest = unread.GroupBy(PartitionOf).ToDictionary(objects => objects.Key, objects => objects.Last().Offset);
+        var unread = (await ListOwnObjectsAsync(cancellation)).Where(IsUnread);
+        var newest = unread.GroupBy(GetPartition).ToDictionary(objects => objects.Key, objects => objects.Last().Offset);
         var next = new List<SinkObject>();
         string? waitNotice = null;
         if (newest.Count > 0)
         {
             // A listing is not atomic: it may show an object and miss an earlier one. So list again, and read only as
             // far as the first listing went.
-            var secondListing = await ListAsync(cancellation);
-            foreach (var partition in secondListing.GroupBy(PartitionOf))
+            var secondListing = await ListOwnObjectsAsync(cancellation);
+            foreach (var partition in secondListing.GroupBy(GetPartition))
             {
                 var maxOffset = newest.GetValueOrDefault(partition.Key, -1);
                 var notice = CollectReadableObjects([.. partition], maxOffset, next);
@@ -78,11 +78,11 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
         return (int.Parse(parts[0], CultureInfo.InvariantCulture), int.Parse(parts[1], CultureInfo.InvariantCulture));
     }
 
-    private static bool? Choice(ConfigValues config, string name) => config.Find(name) is null ? null : config.GetBoolean(name);
+    private static bool? FindBoolean(ConfigValues config, string name) => config.Find(name) is null ? null : config.GetBoolean(name);
 
-    private static (string Topic, int Partition) PartitionOf(SinkObject stored) => (stored.Topic, stored.Partition);
+    private static (string Topic, int Partition) GetPartition(SinkObject stored) => (stored.Topic, stored.Partition);
 
-    private bool IsUnread(SinkObject stored) => Positions[stored.Series].Lacks(stored);
+    private bool IsUnread(SinkObject stored) => Positions[stored.Series].HasUnreadRecordsIn(stored);
 
     /// <summary>One task reads all folders of a partition, so that it can order them.</summary>
     private bool IsOwn(SinkObject stored)
@@ -91,7 +91,7 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
         return (topicHash + stored.Partition) % _share.TaskCount == _share.TaskIndex;
     }
 
-    private async Task<List<SinkObject>> ListAsync(CancellationToken cancellation)
+    private async Task<List<SinkObject>> ListOwnObjectsAsync(CancellationToken cancellation)
     {
         var listing = new List<ListedObject>();
         foreach (var prefix in _names.Prefixes)
@@ -99,7 +99,7 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
             listing.AddRange(await bucket.ListAsync(prefix, () => { }, cancellation));
         }
 
-        var (objects, others) = _names.In(listing);
+        var (objects, others) = _names.ClassifyListing(listing);
         string? status = null;
         if (others.Count > 0)
         {
@@ -114,19 +114,19 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
         objects.RemoveAll(stored => !IsOwn(stored));
         foreach (var stored in objects.Where(candidate => !Positions.ContainsKey(candidate.Series)))
         {
-            Positions[stored.Series] = ReadPosition.Of(await context.FindOffsetAsync(ReadPosition.PartitionOf(stored.Series), cancellation));
+            Positions[stored.Series] = ReadPosition.FromOffset(await context.FindOffsetAsync(ReadPosition.CreateSourcePartition(stored.Series), cancellation));
         }
 
-        ReportOthers(others);
+        ReportForeignObjects(others);
         return objects;
     }
 
     /// <summary>Only the first task reports them. An earlier run has reported those that are older than the objects that it has read.</summary>
-    private void ReportOthers(List<ListedObject> others)
+    private void ReportForeignObjects(List<ListedObject> others)
     {
-        var readUntil = _others is null ? Positions.Values.Select(position => position.Written).DefaultIfEmpty().Max() : 0;
-        var added = others.FindAll(other => _others?.Contains(other.Name) != true && other.Written.ToUnixTimeMilliseconds() > readUntil);
-        _others = [.. others.Select(other => other.Name)];
+        var readUntil = _foreignNames is null ? Positions.Values.Select(position => position.Written).DefaultIfEmpty().Max() : 0;
+        var added = others.FindAll(other => _foreignNames?.Contains(other.Name) != true && other.Written.ToUnixTimeMilliseconds() > readUntil);
+        _foreignNames = [.. others.Select(other => other.Name)];
         if (added.Count > 0 && _share.TaskIndex == 0)
         {
             context.ReportDropped(added[^1].Name, "The object is not read, because its name is none that the sink gives.", added.Count);

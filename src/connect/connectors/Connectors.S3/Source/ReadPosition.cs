@@ -14,10 +14,10 @@ internal sealed record ReadPosition(long Object, long Next, long Written, bool I
 
     private const string SeriesName = "objects";
 
-    public static Dictionary<string, object?> PartitionOf(string series) => new() { [SeriesName] = series };
+    public static Dictionary<string, object?> CreateSourcePartition(string series) => new() { [SeriesName] = series };
 
     /// <exception cref="ConnectException">It is no offset of this connector.</exception>
-    public static ReadPosition Of(IReadOnlyDictionary<string, object?>? offset)
+    public static ReadPosition FromOffset(IReadOnlyDictionary<string, object?>? offset)
     {
         if (offset is null)
         {
@@ -64,11 +64,11 @@ internal sealed record ReadPosition(long Object, long Next, long Written, bool I
                 $$"""A partition is what its objects' names begin with, such as {"{{SeriesName}}": "topics/orders/partition=0/orders+0+"}.""");
         }
 
-        _ = Of(offset);
+        _ = FromOffset(offset);
     }
 
     /// <summary>Whether the object may have records that are not read yet.</summary>
-    public bool Lacks(SinkObject stored)
+    public bool HasUnreadRecordsIn(SinkObject stored)
     {
         var isPartlyRead = stored.Offset == Object && !IsDone;
         var wasReplaced = Written > 0 && stored.Written > Written;
@@ -76,7 +76,7 @@ internal sealed record ReadPosition(long Object, long Next, long Written, bool I
     }
 
     /// <summary>The position at the end of an object.</summary>
-    public ReadPosition Behind(SinkObject stored) =>
+    public ReadPosition AdvancePast(SinkObject stored) =>
         new(Math.Max(Object, stored.Offset), Next, Math.Max(Written, stored.Written), IsDone || stored.Offset >= Object);
 
     public Dictionary<string, object?> ToOffset() => new() { ["object"] = Object, ["offset"] = Next, ["written"] = Written, ["done"] = IsDone };

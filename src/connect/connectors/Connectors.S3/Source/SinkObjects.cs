@@ -32,7 +32,7 @@ internal sealed class SinkObjects
     };
 
     private readonly IReadOnlyList<string> _topics;
-    private readonly Regex _name;
+    private readonly Regex _namePattern;
     private readonly string _tombstones;
 
     public SinkObjects(ConfigValues config)
@@ -43,7 +43,7 @@ internal sealed class SinkObjects
         }
 
         var bytes = config.GetString(FormatConfig.BytesExtension);
-        if (!_endings.ContainsKey(bytes) || SinkConfig.ClassName(config.Find(FormatConfig.Values) ?? "") == FormatConfig.Bytes)
+        if (!_endings.ContainsKey(bytes) || SinkConfig.GetSimpleClassName(config.Find(FormatConfig.Values) ?? "") == FormatConfig.Bytes)
         {
             _endings[bytes] = (FormatConfig.Bytes, IsGzip: false);
             _endings[$"{bytes}.gz"] = (FormatConfig.Bytes, IsGzip: true);
@@ -64,7 +64,7 @@ internal sealed class SinkObjects
 
         // The delimiter of folders may be a letter of the topic. The end of the name has the topic too, unless a transform has renamed it.
         var folder = $@"((?<topic>[A-Za-z0-9._-]+){inPath}.*{inPath}\k<topic>|(?<topic>[A-Za-z0-9._-]+?){inPath}.*)";
-        _name = new Regex(
+        _namePattern = new Regex(
             $"^(?<series>{Regex.Escape(root)}{folder}{inName}(?<partition>[0-9]{{1,9}}){inName})"
                 + $@"0*(?<offset>[0-9]{{1,18}})(?<part>\.keys|\.headers)?(?<ending>{string.Join('|', _endings.Keys.Select(Regex.Escape))})$",
             RegexOptions.ExplicitCapture);
@@ -74,14 +74,14 @@ internal sealed class SinkObjects
     public IReadOnlyList<string> Prefixes { get; }
 
     /// <returns>The objects in the order of their offsets, and those whose names are none of the sink's.</returns>
-    public (List<SinkObject> Objects, List<ListedObject> Others) In(IEnumerable<ListedObject> listing)
+    public (List<SinkObject> Objects, List<ListedObject> Others) ClassifyListing(IEnumerable<ListedObject> listing)
     {
         var found = new Dictionary<(string, long), SinkObject>();
         var others = new List<ListedObject>();
         // Where a sink has written the same records again in another format, the newer object counts. Folders are listed without bytes.
         foreach (var listed in listing.Where(listedObject => listedObject.Size > 0).OrderBy(listedObject => listedObject.Written))
         {
-            if (_name.Match(listed.Name) is not { Success: true, Groups: var name })
+            if (_namePattern.Match(listed.Name) is not { Success: true, Groups: var name })
             {
                 others.Add(listed);
                 continue;

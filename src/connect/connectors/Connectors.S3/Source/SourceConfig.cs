@@ -21,7 +21,7 @@ internal static class SourceConfig
     private const string Mode = "mode";
     private const string Group = "Reading";
 
-    private static readonly string[] OfTheSink =
+    private static readonly string[] KeysSharedWithSink =
     [
         SinkConfig.TopicsDir, SinkConfig.DirectoryDelimiter, SinkConfig.FileDelimiter, SinkConfig.TombstoneFolder, FormatConfig.BytesExtension,
         FormatConfig.BytesSeparator,
@@ -57,7 +57,7 @@ internal static class SourceConfig
         {
             Default = "RESTORE_BACKUP", Importance = ConfigImportance.Low, Group = Group, AllowedValues = ["RESTORE_BACKUP"]
         },
-        .. SinkConfig.Definition(kind).Where(key => OfTheSink.Contains(key.Name)).Select(key => key with { Group = "As the sink has it" }),
+        .. SinkConfig.Definition(kind).Where(key => KeysSharedWithSink.Contains(key.Name)).Select(key => key with { Group = "As the sink has it" }),
     ];
 
     public static IEnumerable<ConfigProblem> FindProblems(ConfigValues config) =>

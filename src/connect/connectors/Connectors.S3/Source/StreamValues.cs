@@ -15,16 +15,16 @@ internal static class StreamValues
 
     private static readonly JsonDocumentOptions JsonOptions = new() { MaxDepth = PlainJson.WriterOptions.MaxDepth };
 
-    public static IEnumerable<SchemaAndValue> OfBytes(Stream content, byte[] separator) =>
-        PiecesOf(content, separator).Select(piece => new SchemaAndValue(Schema.Bytes.Optional(), piece.ToArray()));
+    public static IEnumerable<SchemaAndValue> ReadBytes(Stream content, byte[] separator) =>
+        SplitStream(content, separator).Select(piece => new SchemaAndValue(Schema.Bytes.Optional(), piece.ToArray()));
 
-    public static IEnumerable<SchemaAndValue> OfJson(Stream content) => PiecesOf(content, [(byte)'\n']).Select(line =>
+    public static IEnumerable<SchemaAndValue> ReadJson(Stream content) => SplitStream(content, [(byte)'\n']).Select(line =>
     {
         using var json = JsonDocument.Parse(line, JsonOptions);
-        return new SchemaAndValue(null, ValueOf(json.RootElement));
+        return new SchemaAndValue(null, ConvertJson(json.RootElement));
     });
 
-    public static IEnumerable<SchemaAndValue> OfAvro(Stream content, ISourceTaskContext context)
+    public static IEnumerable<SchemaAndValue> ReadAvro(Stream content, ISourceTaskContext context)
     {
         var container = new AvroContainer("It", content);
         var reader = context.CreateAvroReader(container.Schema);
@@ -47,7 +47,7 @@ internal static class StreamValues
     }
 
     /// <returns>Each piece is valid until the next one is asked for.</returns>
-    private static IEnumerable<ReadOnlyMemory<byte>> PiecesOf(Stream content, byte[] separator)
+    private static IEnumerable<ReadOnlyMemory<byte>> SplitStream(Stream content, byte[] separator)
     {
         var buffer = new byte[StagingArea.BlockBytes];
         var start = 0;
@@ -91,18 +91,18 @@ internal static class StreamValues
         }
     }
 
-    private static object? ValueOf(JsonElement json) => json.ValueKind switch
+    private static object? ConvertJson(JsonElement json) => json.ValueKind switch
     {
-        JsonValueKind.Object => json.EnumerateObject().ToDictionary(property => (object)property.Name, property => ValueOf(property.Value)),
-        JsonValueKind.Array => json.EnumerateArray().Select(ValueOf).ToList(),
+        JsonValueKind.Object => json.EnumerateObject().ToDictionary(property => (object)property.Name, property => ConvertJson(property.Value)),
+        JsonValueKind.Array => json.EnumerateArray().Select(ConvertJson).ToList(),
         JsonValueKind.String => json.GetString(),
-        JsonValueKind.Number => json.TryGetInt64(out var whole) ? whole : NumberOf(json.GetRawText()),
+        JsonValueKind.Number => json.TryGetInt64(out var whole) ? whole : ParseNumber(json.GetRawText()),
         JsonValueKind.Null => null,
         _ => json.GetBoolean(),
     };
 
     /// <summary>A double if that keeps all digits, else a decimal.</summary>
-    private static object NumberOf(string text)
+    private static object ParseNumber(string text)
     {
         var number = double.Parse(text, CultureInfo.InvariantCulture);
         var isDouble = IsExact(number, text) && text.AsSpan().ContainsAny('.', 'e', 'E');
@@ -117,8 +117,8 @@ internal static class StreamValues
             return true;
         }
 
-        return double.IsFinite(number) && DigitsOf(text) == DigitsOf(number.ToString(CultureInfo.InvariantCulture));
+        return double.IsFinite(number) && GetSignificantDigits(text) == GetSignificantDigits(number.ToString(CultureInfo.InvariantCulture));
     }
 
-    private static string DigitsOf(string number) => string.Concat(number.Split('e', 'E')[0].Where(char.IsAsciiDigit)).Trim('0');
+    private static string GetSignificantDigits(string number) => string.Concat(number.Split('e', 'E')[0].Where(char.IsAsciiDigit)).Trim('0');
 }

@@ -5,7 +5,7 @@ namespace Milena.Connectors.S3;
 /// <summary>Bytes that are appended, and then read from their beginning.</summary>
 internal sealed class StagedBytes(StagingArea area) : IDisposable
 {
-    private const int FirstBytes = 1024;
+    private const int InitialCapacity = 1024;
 
     private readonly List<StagedBlock> _blocks = [];
     private byte[]? _tail;
@@ -18,13 +18,13 @@ internal sealed class StagedBytes(StagingArea area) : IDisposable
         while (bytes.Length > 0)
         {
             var count = Math.Min(bytes.Length, StagingArea.BlockBytes - _tailLength);
-            Grow(_tailLength + count);
+            EnsureTailCapacity(_tailLength + count);
             bytes[..count].CopyTo(_tail.AsSpan(_tailLength));
             _tailLength += count;
             bytes = bytes[count..];
             if (_tailLength == StagingArea.BlockBytes)
             {
-                _blocks.Add(area.Keep(_tail!));
+                _blocks.Add(area.StoreBlock(_tail!));
                 _tail = null;
                 _tailLength = 0;
             }
@@ -51,14 +51,14 @@ internal sealed class StagedBytes(StagingArea area) : IDisposable
     }
 
     /// <summary>Grows the buffer. It starts small, because there may be many small objects.</summary>
-    private void Grow(int needed)
+    private void EnsureTailCapacity(int needed)
     {
         if (_tail?.Length >= needed)
         {
             return;
         }
 
-        var capacity = Math.Clamp(Math.Max(needed, _tailLength * 2), FirstBytes, StagingArea.BlockBytes);
+        var capacity = Math.Clamp(Math.Max(needed, _tailLength * 2), InitialCapacity, StagingArea.BlockBytes);
         var larger = ArrayPool<byte>.Shared.Rent(capacity);
         if (_tail is not null)
         {
@@ -69,7 +69,7 @@ internal sealed class StagedBytes(StagingArea area) : IDisposable
         _tail = larger;
     }
 
-    private int Read(long position, Span<byte> into)
+    private int ReadAt(long position, Span<byte> into)
     {
         var index = (int)(position / StagingArea.BlockBytes);
         var offset = (int)(position % StagingArea.BlockBytes);
@@ -98,7 +98,7 @@ internal sealed class StagedBytes(StagingArea area) : IDisposable
 
         public override int Read(Span<byte> buffer)
         {
-            var count = Position < source.Length ? source.Read(Position, buffer) : 0;
+            var count = Position < source.Length ? source.ReadAt(Position, buffer) : 0;
             Position += count;
             return count;
         }

@@ -9,7 +9,7 @@ internal sealed class StagingArea(long memoryLimit) : IDisposable
 {
     public const int BlockBytes = 32 * 1024;
 
-    private readonly Stack<long> _freePlaces = new();
+    private readonly Stack<long> _freePositions = new();
     private SafeFileHandle? _file;
     private long _fileEnd;
 
@@ -17,10 +17,10 @@ internal sealed class StagingArea(long memoryLimit) : IDisposable
     public long InMemory { get; private set; }
 
     /// <summary>The bytes of full blocks in the file.</summary>
-    public long InFile => _fileEnd - ((long)_freePlaces.Count * BlockBytes);
+    public long InFile => _fileEnd - ((long)_freePositions.Count * BlockBytes);
 
     /// <summary>Takes over a full block of the shared array pool.</summary>
-    public StagedBlock Keep(byte[] block)
+    public StagedBlock StoreBlock(byte[] block)
     {
         if (InMemory + BlockBytes <= memoryLimit)
         {
@@ -28,7 +28,7 @@ internal sealed class StagingArea(long memoryLimit) : IDisposable
             return new StagedBlock(block, 0);
         }
 
-        if (!_freePlaces.TryPop(out var position))
+        if (!_freePositions.TryPop(out var position))
         {
             position = _fileEnd;
             _fileEnd += BlockBytes;
@@ -44,7 +44,7 @@ internal sealed class StagingArea(long memoryLimit) : IDisposable
     {
         if (block.Bytes is null)
         {
-            _freePlaces.Push(block.Place);
+            _freePositions.Push(block.Place);
             return;
         }
 

@@ -35,7 +35,7 @@ internal sealed class AzureKind() : StoreKind("azblob")
     {
         try
         {
-            return new AzureBucket(SettingsOf(config), Names);
+            return new AzureBucket(ReadSettings(config), Names);
         }
         catch (StoreException e)
         {
@@ -61,11 +61,11 @@ internal sealed class AzureKind() : StoreKind("azblob")
 
     protected override IEnumerable<ConfigProblem> FindProblems(ConfigValues config)
     {
-        if (Given(config, ConnectionString) is not null && Given(config, Url) is not null)
+        if (FindNonEmpty(config, ConnectionString) is not null && FindNonEmpty(config, Url) is not null)
         {
             yield return new ConfigProblem(Url, $"{ConnectionString} names the server itself. Leave out one of the two.");
         }
-        else if (SettingsOf(config).FindProblem(Names) is { } problem)
+        else if (ReadSettings(config).FindProblem(Names) is { } problem)
         {
             // Each sentence names the setting to change.
             var named = Array.Find([Container, Account], name => problem.Contains(name, StringComparison.Ordinal));
@@ -73,17 +73,17 @@ internal sealed class AzureKind() : StoreKind("azblob")
         }
     }
 
-    private AzureSettings SettingsOf(ConfigValues config)
+    private AzureSettings ReadSettings(ConfigValues config)
     {
         var settings = new AzureSettings
         {
             Bucket = config.GetString(Container),
             Prefix = "",
-            Account = Given(config, Account),
-            Key = Given(config, Key),
-            SasToken = Given(config, SasToken),
-            ConnectionString = Given(config, ConnectionString),
+            Account = FindNonEmpty(config, Account),
+            Key = FindNonEmpty(config, Key),
+            SasToken = FindNonEmpty(config, SasToken),
+            ConnectionString = FindNonEmpty(config, ConnectionString),
         };
-        return Complete(settings, config);
+        return WithCommonSettings(settings, config);
     }
 }

@@ -23,10 +23,10 @@ internal sealed class GcsKind() : StoreKind("gcs")
         {
             Bucket = config.GetString(Name),
             Prefix = "",
-            KeyJson = Given(config, KeyJson),
-            KeyPath = Given(config, KeyPath),
+            KeyJson = FindNonEmpty(config, KeyJson),
+            KeyPath = FindNonEmpty(config, KeyPath),
         };
-        return new GcsBucket(Complete(settings, config), new GcsSettingNames(Name, $"set {KeyPath} or {KeyJson}"));
+        return new GcsBucket(WithCommonSettings(settings, config), new GcsSettingNames(Name, $"set {KeyPath} or {KeyJson}"));
     }
 
     protected override IEnumerable<ConfigKey> OwnKeys() =>
@@ -46,7 +46,7 @@ internal sealed class GcsKind() : StoreKind("gcs")
 
     protected override IEnumerable<ConfigProblem> FindProblems(ConfigValues config)
     {
-        if (Given(config, KeyPath) is not null && Given(config, KeyJson) is not null)
+        if (FindNonEmpty(config, KeyPath) is not null && FindNonEmpty(config, KeyJson) is not null)
         {
             yield return new ConfigProblem(KeyJson, $"Set {KeyPath} or {KeyJson}, not both.");
         }

@@ -7,15 +7,15 @@ namespace Milena.Connectors.S3;
 /// <summary>Tags the objects of S3 with what is in them.</summary>
 internal sealed partial class ObjectTags
 {
-    private readonly List<KeyValuePair<string, string>> _fixed;
-    private readonly bool _isNeeded;
+    private readonly List<KeyValuePair<string, string>> _configuredTags;
+    private readonly bool _failsOnError;
     private readonly ILogger _log;
 
     private ObjectTags(ConfigValues config, ILogger log)
     {
         var pairs = config.GetList(StoreConfig.Tags).Select(tag => tag.Split(':', 2));
-        _fixed = [.. pairs.Select(pair => KeyValuePair.Create(pair[0].Trim(), pair[1].Trim()))];
-        _isNeeded = config.GetString(StoreConfig.TaggingErrors).Equals("fail", StringComparison.OrdinalIgnoreCase);
+        _configuredTags = [.. pairs.Select(pair => KeyValuePair.Create(pair[0].Trim(), pair[1].Trim()))];
+        _failsOnError = config.GetString(StoreConfig.TaggingErrors).Equals("fail", StringComparison.OrdinalIgnoreCase);
         _log = log;
     }
 
@@ -29,13 +29,13 @@ internal sealed partial class ObjectTags
             KeyValuePair.Create("startOffset", content.FirstOffset.ToString(CultureInfo.InvariantCulture)),
             KeyValuePair.Create("endOffset", content.LastOffset.ToString(CultureInfo.InvariantCulture)),
             KeyValuePair.Create("recordCount", content.Count.ToString(CultureInfo.InvariantCulture)),
-            .. _fixed,
+            .. _configuredTags,
         ];
         try
         {
             await ((S3Bucket)store.Bucket).TagAsync(key, tags, cancellation);
         }
-        catch (IOException e) when (!_isNeeded)
+        catch (IOException e) when (!_failsOnError)
         {
             HasNoTags(_log, key, e.Message);
         }

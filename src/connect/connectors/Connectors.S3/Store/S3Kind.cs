@@ -21,16 +21,16 @@ internal sealed class S3Kind(bool reads = false) : StoreKind("s3")
         {
             Bucket = config.GetString(StoreConfig.Bucket),
             Prefix = "",
-            Region = ConfigCheck.IsGiven(config, StoreConfig.Region) ? Given(config, StoreConfig.Region) : null,
+            Region = ConfigCheck.IsGiven(config, StoreConfig.Region) ? FindNonEmpty(config, StoreConfig.Region) : null,
             PathStyle = config.GetBoolean(StoreConfig.PathStyle),
             Accelerates = config.GetBoolean(StoreConfig.Accelerates),
-            KeyId = Given(config, StoreConfig.KeyId),
-            Secret = Given(config, StoreConfig.Secret),
-            IsAnonymous = SinkConfig.ClassName(config.GetString(StoreConfig.Provider)) == "AnonymousCredentialsProvider",
+            KeyId = FindNonEmpty(config, StoreConfig.KeyId),
+            Secret = FindNonEmpty(config, StoreConfig.Secret),
+            IsAnonymous = SinkConfig.GetSimpleClassName(config.GetString(StoreConfig.Provider)) == "AnonymousCredentialsProvider",
             Acl = FindSinkSetting(config, StoreConfig.Acl),
             Encryption = FindSinkSetting(config, StoreConfig.Encryption),
             KmsKey = FindSinkSetting(config, StoreConfig.KmsKey),
-            CustomerKey = Given(config, StoreConfig.CustomerKey),
+            CustomerKey = FindNonEmpty(config, StoreConfig.CustomerKey),
         };
         var credentialsAdvice = $"set {StoreConfig.KeyId} and {StoreConfig.Secret}";
         var permissions = reads ? "s3:ListBucket and s3:GetObject" : "s3:PutObject and s3:AbortMultipartUpload";
@@ -40,7 +40,7 @@ internal sealed class S3Kind(bool reads = false) : StoreKind("s3")
             throw new ConfigException($"{StoreConfig.KeyId} and {StoreConfig.Secret} belong together.");
         }
 
-        return new S3Bucket(Complete(settings, config), names);
+        return new S3Bucket(WithCommonSettings(settings, config), names);
     }
 
     protected override IEnumerable<ConfigKey> OwnKeys() => StoreConfig.Keys();
@@ -59,12 +59,12 @@ internal sealed class S3Kind(bool reads = false) : StoreKind("s3")
         }
     }
 
-    private string? FindSinkSetting(ConfigValues config, string name) => reads ? null : Given(config, name);
+    private string? FindSinkSetting(ConfigValues config, string name) => reads ? null : FindNonEmpty(config, name);
 
     private static bool HasIncompleteAccessKey(ConfigValues config)
     {
-        var hasKeyId = Given(config, StoreConfig.KeyId) is not null;
-        var hasSecret = Given(config, StoreConfig.Secret) is not null;
+        var hasKeyId = FindNonEmpty(config, StoreConfig.KeyId) is not null;
+        var hasSecret = FindNonEmpty(config, StoreConfig.Secret) is not null;
         return hasKeyId != hasSecret;
     }
 }

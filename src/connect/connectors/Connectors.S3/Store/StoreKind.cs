@@ -115,21 +115,21 @@ internal abstract class StoreKind(string prefix)
     /// <exception cref="ConfigException">Settings contradict each other.</exception>
     public abstract Bucket Open(ConfigValues config);
 
-    protected static string? Given(ConfigValues config, string name) => config.Find(name) is { Length: > 0 } value ? value : null;
+    protected static string? FindNonEmpty(ConfigValues config, string name) => config.Find(name) is { Length: > 0 } value ? value : null;
 
     protected abstract IEnumerable<ConfigKey> OwnKeys();
 
     protected abstract IEnumerable<ConfigProblem> FindProblems(ConfigValues config);
 
     /// <summary>Adds what all stores have.</summary>
-    protected T Complete<T>(T settings, ConfigValues config)
+    protected T WithCommonSettings<T>(T settings, ConfigValues config)
         where T : BucketSettings
     {
-        var proxy = Given(config, ProxyUrl) is { } url ? new Uri(url) : null;
+        var proxy = FindNonEmpty(config, ProxyUrl) is { } url ? new Uri(url) : null;
         var proxyLogin = FindProxyLogin(config, proxy);
         return settings with
         {
-            Url = Given(config, Url),
+            Url = FindNonEmpty(config, Url),
             Proxy = proxy,
             ProxyLogin = proxyLogin,
             Retries = config.GetInt(Retries),

@@ -15,7 +15,7 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
     private string? _clientId;
     private int _messageId;
 
-    public static JsonElement Number(int value) => JsonSerializer.SerializeToElement(value);
+    public static JsonElement CreateReplayId(int value) => JsonSerializer.SerializeToElement(value);
 
     /// <summary>The next events; none when there were none for a while.</summary>
     /// <exception cref="RetriableException">Salesforce is unavailable, or asks for a new connection.</exception>
@@ -36,12 +36,12 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
 
             var response = await SendAsync(
                 new() { ["channel"] = "/meta/connect", ["clientId"] = _clientId, ["connectionType"] = "long-polling" }, MaxPoll, cancellation);
-            if (Reply(response, "/meta/connect") is { } reply && !IsSuccessful(reply))
+            if (FindReply(response, "/meta/connect") is { } reply && !IsSuccessful(reply))
             {
-                Disconnect(reply);
+                DisconnectAndThrow(reply);
             }
 
-            return Events(response);
+            return TakeEvents(response);
         }
         catch (RetriableException)
         {
@@ -51,7 +51,7 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
         }
     }
 
-    private static JsonElement? Reply(JsonElement response, string metaChannel)
+    private static JsonElement? FindReply(JsonElement response, string metaChannel)
     {
         foreach (var message in response.EnumerateArray())
         {
@@ -67,7 +67,7 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
     private static bool IsSuccessful(JsonElement reply) =>
         reply.TryGetProperty("successful", out var successful) && successful.ValueKind == JsonValueKind.True;
 
-    private static string ErrorOf(JsonElement reply)
+    private static string GetErrorText(JsonElement reply)
     {
         if (FindFailureReason(reply) is { } reason)
         {
@@ -98,10 +98,10 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
             ["ext"] = new Dictionary<string, object> { ["replay"] = true }
         };
         var response = await SendAsync(request, timeout: null, cancellation);
-        var reply = Reply(response, "/meta/handshake") ?? throw new RetriableException("Salesforce responds to a handshake with nothing.");
+        var reply = FindReply(response, "/meta/handshake") ?? throw new RetriableException("Salesforce responds to a handshake with nothing.");
         if (!IsSuccessful(reply))
         {
-            Disconnect(reply);
+            DisconnectAndThrow(reply);
         }
 
         _clientId = reply.GetProperty("clientId").GetString();
@@ -120,13 +120,13 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
                 ["ext"] = new Dictionary<string, object> { ["replay"] = replayIds }
             };
             var response = await SendAsync(request, timeout: null, cancellation);
-            var reply = Reply(response, "/meta/subscribe") ?? throw new RetriableException("Salesforce responds to a subscription with nothing.");
+            var reply = FindReply(response, "/meta/subscribe") ?? throw new RetriableException("Salesforce responds to a subscription with nothing.");
             if (IsSuccessful(reply))
             {
-                return Events(response);
+                return TakeEvents(response);
             }
 
-            var error = ErrorOf(reply);
+            var error = GetErrorText(reply);
             if (error.Contains("replayId", StringComparison.OrdinalIgnoreCase) && _replayId.ToString() is not ("-1" or "-2"))
             {
                 _replayId = startAgain();
@@ -138,7 +138,7 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
             var isServerError = error.StartsWith('5');
             if (isSessionLost || isServerError)
             {
-                Disconnect(reply);
+                DisconnectAndThrow(reply);
             }
 
             throw new ConnectException($"Salesforce refuses the subscription to {channel}: {error}");
@@ -146,10 +146,10 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
     }
 
     /// <exception cref="RetriableException">Always thrown. The next call connects again.</exception>
-    private void Disconnect(JsonElement reply)
+    private void DisconnectAndThrow(JsonElement reply)
     {
         _clientId = null;
-        var error = ErrorOf(reply);
+        var error = GetErrorText(reply);
         if (error.StartsWith("401", StringComparison.Ordinal))
         {
             client.EndSession();
@@ -158,7 +158,7 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
         throw new RetriableException($"Salesforce ends the connection for events: {error}");
     }
 
-    private IReadOnlyList<ChannelEvent> Events(JsonElement response)
+    private IReadOnlyList<ChannelEvent> TakeEvents(JsonElement response)
     {
         var events = new List<ChannelEvent>();
         foreach (var message in response.EnumerateArray())

@@ -16,19 +16,19 @@ internal sealed class EventRecords(
     /// <param name="before">The offset after the previous event. Only the last record of this event carries the new offset.</param>
     public IReadOnlyList<SourceRecord> Read(ChannelEvent channelEvent, IReadOnlyDictionary<string, object?> before)
     {
-        var offset = OffsetOf(channelEvent.ReplayId);
+        var offset = ToOffset(channelEvent.ReplayId);
         if (channelEvent.Data.TryGetProperty("sobject", out var changed))
         {
             var notice = channelEvent.Data.GetProperty("event");
             var noticeType = notice.GetProperty("type").GetString()!;
             var changedId = changed.TryGetProperty("Id", out var idJson) ? idJson.GetString() : null;
-            return [Make(changed, name, noticeType, changedId, TimeOf(notice, "createdDate"), offset)];
+            return [CreateRecord(changed, name, noticeType, changedId, FindTime(notice, "createdDate"), offset)];
         }
 
         var payload = channelEvent.Data.GetProperty("payload");
         if (!payload.TryGetProperty(Header, out var header))
         {
-            return [Make(payload, name, "created", null, TimeOf(payload, "CreatedDate"), offset)];
+            return [CreateRecord(payload, name, "created", null, FindTime(payload, "CreatedDate"), offset)];
         }
 
         var entity = header.GetProperty("entityName").GetString()!;
@@ -57,13 +57,13 @@ internal sealed class EventRecords(
         for (var i = 0; i < ids.Count; i++)
         {
             var recordOffset = i == ids.Count - 1 ? offset : before;
-            records.Add(Make(payload, entity, eventType, ids[i], committed, recordOffset));
+            records.Add(CreateRecord(payload, entity, eventType, ids[i], committed, recordOffset));
         }
 
         return records;
     }
 
-    public static IReadOnlyDictionary<string, object?> OffsetOf(JsonElement replayId)
+    public static IReadOnlyDictionary<string, object?> ToOffset(JsonElement replayId)
     {
         if (replayId.ValueKind == JsonValueKind.Number && replayId.TryGetInt64(out var number))
         {
@@ -73,7 +73,7 @@ internal sealed class EventRecords(
         return new Dictionary<string, object?> { [ReplayName] = replayId.ToString() };
     }
 
-    private static DateTimeOffset? TimeOf(JsonElement json, string member)
+    private static DateTimeOffset? FindTime(JsonElement json, string member)
     {
         if (!json.TryGetProperty(member, out var date) || date.ValueKind != JsonValueKind.String)
         {
@@ -84,7 +84,7 @@ internal sealed class EventRecords(
         return DateTimeOffset.TryParse(date.GetString(), culture, out var time) ? time : null;
     }
 
-    private SourceRecord Make(
+    private SourceRecord CreateRecord(
         JsonElement payload, string objectType, string eventType, string? id, DateTimeOffset? time, IReadOnlyDictionary<string, object?> offset)
     {
         var value = (Dictionary<object, object?>)ReadJson(payload)!;
@@ -95,7 +95,7 @@ internal sealed class EventRecords(
             value["Id"] = id;
         }
 
-        var topic = SalesforceKeys.TopicOf(config, objectType, eventType);
+        var topic = SalesforceKeys.GetTopicName(config, objectType, eventType);
         var keySchema = id is null ? null : Schema.String;
         return new SourceRecord(partition, offset, topic, null, value, keySchema, id, Timestamp: time);
     }

@@ -6,14 +6,14 @@ namespace Milena.Connectors.Salesforce;
 /// <param name="findChannel">The channel's path, and what its events are called.</param>
 internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path, string Name)> findChannel) : SourceTask
 {
-    private const string Failure = "Salesforce";
+    private const string StatusSubject = "Salesforce";
     private const int ReplayNewEvents = -1;
     private const int ReplayAllEvents = -2;
 
     /// <summary>The longest wait within one poll. Salesforce's long poll takes minutes, and continues in the background meanwhile.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
 
-    private readonly CancellationTokenSource _ending = new();
+    private readonly CancellationTokenSource _stopping = new();
     private ISourceTaskContext _context = null!;
     private SalesforceClient _client = null!;
     private EventChannel _channel = null!;
@@ -29,8 +29,8 @@ internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path,
         _context = context;
         _client = new SalesforceClient(config);
         var stored = (await context.FindOffsetAsync(partition, cancellation))?.GetValueOrDefault(EventRecords.ReplayName);
-        var start = stored is null ? Code(config.GetString(EventKeys.Start)) : JsonSerializer.SerializeToElement(stored);
-        _offset = EventRecords.OffsetOf(start);
+        var start = stored is null ? GetSpecialReplayId(config.GetString(EventKeys.Start)) : JsonSerializer.SerializeToElement(stored);
+        _offset = EventRecords.ToOffset(start);
         _channel = new EventChannel(_client, path, start, () => HandleExpiredReplayId(config));
         var entityList = config.Settings.GetValueOrDefault(EventKeys.Entities) ?? "";
         var entities = entityList.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
@@ -39,7 +39,7 @@ internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path,
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
-        _reading ??= _channel.ReadAsync(_ending.Token);
+        _reading ??= _channel.ReadAsync(_stopping.Token);
         if (await Task.WhenAny(_reading, Task.Delay(MaxWait, cancellation)) != _reading)
         {
             cancellation.ThrowIfCancellationRequested();
@@ -54,13 +54,13 @@ internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path,
             foreach (var channelEvent in await reading)
             {
                 records.AddRange(_records.Read(channelEvent, _offset));
-                _offset = EventRecords.OffsetOf(channelEvent.ReplayId);
+                _offset = EventRecords.ToOffset(channelEvent.ReplayId);
             }
 
             if (_isFailing)
             {
                 _isFailing = false;
-                _context.ReportStatus(Failure, null);
+                _context.ReportStatus(StatusSubject, null);
             }
 
             return records;
@@ -68,21 +68,21 @@ internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path,
         catch (RetriableException e)
         {
             _isFailing = true;
-            _context.ReportFailure(Failure, $"Waits for Salesforce: {e.Message}");
+            _context.ReportFailure(StatusSubject, $"Waits for Salesforce: {e.Message}");
             throw;
         }
     }
 
     public override async ValueTask DisposeAsync()
     {
-        await _ending.CancelAsync();
+        await _stopping.CancelAsync();
         if (_reading is not null)
         {
             await ((Task)_reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         _client?.Dispose();
-        _ending.Dispose();
+        _stopping.Dispose();
         await base.DisposeAsync();
     }
 
@@ -95,12 +95,12 @@ internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path,
             "replay",
             "Salesforce does not keep the last event any more. Events may be missing; it goes on with "
             + $"{nextEvents} ({EventKeys.InvalidReplay}).");
-        return Code(behavior);
+        return GetSpecialReplayId(behavior);
     }
 
-    private static JsonElement Code(string start)
+    private static JsonElement GetSpecialReplayId(string start)
     {
         var replayId = start.Equals("all", StringComparison.OrdinalIgnoreCase) ? ReplayAllEvents : ReplayNewEvents;
-        return EventChannel.Number(replayId);
+        return EventChannel.CreateReplayId(replayId);
     }
 }

@@ -32,14 +32,14 @@ internal sealed record QueryPosition(DateTimeOffset Time, string? Id)
         return new QueryPosition(time, id);
     }
 
-    public static string Write(DateTimeOffset time) => time.UtcDateTime.ToString(Format, CultureInfo.InvariantCulture);
+    public static string FormatTime(DateTimeOffset time) => time.UtcDateTime.ToString(Format, CultureInfo.InvariantCulture);
 
-    public IReadOnlyDictionary<string, object?> ToOffset() => new Dictionary<string, object?> { [TimeName] = Write(Time), [IdName] = Id };
+    public IReadOnlyDictionary<string, object?> ToOffset() => new Dictionary<string, object?> { [TimeName] = FormatTime(Time), [IdName] = Id };
 
     /// <summary>The SOQL condition for the records after this one.</summary>
     public string ToCondition()
     {
-        var time = Write(Time);
+        var time = FormatTime(Time);
         if (Id is null)
         {
             return $"SystemModstamp >= {time}";

@@ -5,9 +5,9 @@ namespace Milena.Connectors.Salesforce;
 /// <summary>Makes the queries for one type of records, and reads their responses.</summary>
 internal sealed class RecordReader
 {
-    private const string Time = "SystemModstamp";
-    private const string Created = "CreatedDate";
-    private const string Deleted = "IsDeleted";
+    private const string ModifiedField = "SystemModstamp";
+    private const string CreatedField = "CreatedDate";
+    private const string DeletedField = "IsDeleted";
 
     private readonly ConfigValues _config;
     private readonly ObjectType _type;
@@ -23,21 +23,21 @@ internal sealed class RecordReader
         _type = type;
         _partition = partition;
         _fields = SelectFields(config, type);
-        if (type.Find(Time) is null)
+        if (type.Find(ModifiedField) is null)
         {
-            throw new ConnectException($"{type.Name} has no {Time}, by which changes are found.");
+            throw new ConnectException($"{type.Name} has no {ModifiedField}, by which changes are found.");
         }
 
-        string[] needed = ["Id", Time, Created, Deleted];
+        string[] needed = ["Id", ModifiedField, CreatedField, DeletedField];
         _selected = [.. _fields.Select(field => field.Name).Union(needed.Where(name => type.Find(name) is not null))];
         _schema = type.ToSchema(_fields);
     }
 
     /// <param name="position">Null for all records.</param>
     /// <param name="until">Later changes are left for the next query.</param>
-    public string ToPath(QueryPosition? position, DateTimeOffset until)
+    public string BuildQueryPath(QueryPosition? position, DateTimeOffset until)
     {
-        var conditions = new List<string> { $"{Time} < {QueryPosition.Write(until)}" };
+        var conditions = new List<string> { $"{ModifiedField} < {QueryPosition.FormatTime(until)}" };
         if (position is not null)
         {
             conditions.Add(position.ToCondition());
@@ -48,7 +48,7 @@ internal sealed class RecordReader
             conditions.Add($"({condition})");
         }
 
-        var query = $"SELECT {string.Join(',', _selected)} FROM {_type.Name} WHERE {string.Join(" AND ", conditions)} ORDER BY {Time}, Id";
+        var query = $"SELECT {string.Join(',', _selected)} FROM {_type.Name} WHERE {string.Join(" AND ", conditions)} ORDER BY {ModifiedField}, Id";
         var resource = _config.GetBoolean(QueryKeys.Deleted) ? "queryAll" : "query";
         return $"{resource}/?q={Uri.EscapeDataString(query)}";
     }
@@ -57,7 +57,7 @@ internal sealed class RecordReader
     public SourceRecord Read(JsonElement json, DateTimeOffset? known)
     {
         var id = json.GetProperty("Id").GetString()!;
-        var time = ObjectType.ReadTime(json.GetProperty(Time).GetString()!);
+        var time = ObjectType.ReadTime(json.GetProperty(ModifiedField).GetString()!);
         var eventType = GetEventType(json, known);
         var value = new Struct(_schema) { [ObjectType.ObjectTypeField] = _type.Name, [ObjectType.EventTypeField] = eventType };
         foreach (var field in _fields)
@@ -66,7 +66,7 @@ internal sealed class RecordReader
         }
 
         var offset = new QueryPosition(time, id).ToOffset();
-        var topic = SalesforceKeys.TopicOf(_config, _type.Name, eventType);
+        var topic = SalesforceKeys.GetTopicName(_config, _type.Name, eventType);
         return new SourceRecord(_partition, offset, topic, _schema, value, Schema.String, id, Timestamp: time);
     }
 
@@ -87,7 +87,7 @@ internal sealed class RecordReader
     private static string GetEventType(JsonElement json, DateTimeOffset? readUntil)
     {
         var isNew = readUntil is null || IsCreatedSince(json, readUntil.Value);
-        if (json.TryGetProperty(Deleted, out var deleted) && deleted.ValueKind == JsonValueKind.True)
+        if (json.TryGetProperty(DeletedField, out var deleted) && deleted.ValueKind == JsonValueKind.True)
         {
             return "deleted";
         }
@@ -96,7 +96,7 @@ internal sealed class RecordReader
     }
 
     private static bool IsCreatedSince(JsonElement json, DateTimeOffset time) =>
-        json.TryGetProperty(Created, out var created)
+        json.TryGetProperty(CreatedField, out var created)
         && created.ValueKind == JsonValueKind.String
         && ObjectType.ReadTime(created.GetString()!) >= time;
 }

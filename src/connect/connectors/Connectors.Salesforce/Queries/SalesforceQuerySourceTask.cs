@@ -6,7 +6,7 @@ namespace Milena.Connectors.Salesforce;
 internal sealed class SalesforceQuerySourceTask : SourceTask
 {
     private const long MaxWaitMs = 5000;
-    private const string Failure = "Salesforce";
+    private const string StatusSubject = "Salesforce";
     private const int UriTooLong = 414;
     private const int HeadersTooLarge = 431;
 
@@ -16,13 +16,13 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
     private IReadOnlyDictionary<string, object?> _partition = null!;
     private RecordReader? _reader;
     private QueryPosition? _position;
-    private DateTimeOffset? _known;
-    private DateTimeOffset _until;
+    private DateTimeOffset? _readUntil;
+    private DateTimeOffset _queryUpperBound;
     private string? _nextPage;
     private long _dueAt;
     private bool _isFailing;
 
-    public static IReadOnlyDictionary<string, object?> PartitionOf(ConfigValues config) =>
+    public static IReadOnlyDictionary<string, object?> CreateSourcePartition(ConfigValues config) =>
         new Dictionary<string, object?> { ["sobject"] = config.GetString(SalesforceKeys.Object) };
 
     public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
@@ -30,9 +30,9 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
         _context = context;
         _config = config;
         _client = new SalesforceClient(config);
-        _partition = PartitionOf(config);
+        _partition = CreateSourcePartition(config);
         _position = QueryPosition.From(await context.FindOffsetAsync(_partition, cancellation));
-        _known = _position?.Time;
+        _readUntil = _position?.Time;
         if (_position is null && config.Find(QueryKeys.Since) is { } since)
         {
             _position = QueryPosition.From(new Dictionary<string, object?> { ["SystemModstamp"] = since });
@@ -54,7 +54,7 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
             if (_isFailing)
             {
                 _isFailing = false;
-                _context.ReportStatus(Failure, null);
+                _context.ReportStatus(StatusSubject, null);
             }
 
             return records;
@@ -62,7 +62,7 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
         catch (RetriableException e)
         {
             _isFailing = true;
-            _context.ReportFailure(Failure, $"Waits for Salesforce: {e.Message}");
+            _context.ReportFailure(StatusSubject, $"Waits for Salesforce: {e.Message}");
             throw;
         }
     }
@@ -84,8 +84,8 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
         JsonDocument response;
         if (_nextPage is null)
         {
-            _until = _client.ServerTime - _config.GetMs(QueryKeys.Delay);
-            response = await QueryAsync(_reader.ToPath(_position, _until), cancellation);
+            _queryUpperBound = _client.ServerTime - _config.GetMs(QueryKeys.Delay);
+            response = await QueryAsync(_reader.BuildQueryPath(_position, _queryUpperBound), cancellation);
         }
         else
         {
@@ -103,7 +103,7 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
 
         using (response)
         {
-            var records = response.RootElement.GetProperty("records").EnumerateArray().Select(record => _reader.Read(record, _known)).ToList();
+            var records = response.RootElement.GetProperty("records").EnumerateArray().Select(record => _reader.Read(record, _readUntil)).ToList();
             if (records.Count > 0)
             {
                 _position = QueryPosition.From(records[^1].SourceOffset);
@@ -112,7 +112,7 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
             _nextPage = response.RootElement.TryGetProperty("nextRecordsUrl", out var next) ? next.GetString() : null;
             if (_nextPage is null)
             {
-                _known = _until;
+                _readUntil = _queryUpperBound;
                 _dueAt = Environment.TickCount64 + _config.GetLong(QueryKeys.PollIntervalMs);
             }
 

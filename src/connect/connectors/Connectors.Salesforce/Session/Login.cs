@@ -23,7 +23,7 @@ internal sealed record Login(Uri Address, Func<DateTimeOffset, IReadOnlyList<Key
         if (grant == SalesforceKeys.JwtGrant)
         {
             var user = config.GetString(SalesforceKeys.User);
-            var audience = config.Find(SalesforceKeys.Audience) ?? AudienceOf(instance);
+            var audience = config.Find(SalesforceKeys.Audience) ?? GetDefaultAudience(instance);
             var key = ReadKey(config.GetString(SalesforceKeys.KeyStore), config.Find(SalesforceKeys.KeyStoreSecret));
             return new Login(address, now => CreateAssertionForm(client, user, audience, key, now));
         }
@@ -57,7 +57,7 @@ internal sealed record Login(Uri Address, Func<DateTimeOffset, IReadOnlyList<Key
     }
 
     /// <summary>The audience of an assertion. It is Salesforce's login server, even if the instance is a customer's domain.</summary>
-    private static string AudienceOf(Uri instance)
+    private static string GetDefaultAudience(Uri instance)
     {
         if (!instance.Host.EndsWith(".salesforce.com", StringComparison.OrdinalIgnoreCase))
         {
@@ -79,12 +79,12 @@ internal sealed record Login(Uri Address, Func<DateTimeOffset, IReadOnlyList<Key
             ["aud"] = audience,
             ["exp"] = (now + AssertionLifetime).ToUnixTimeSeconds()
         };
-        var signed = $"{Encode("""{"alg":"RS256"}"""u8)}.{Encode(JsonSerializer.SerializeToUtf8Bytes(claims))}";
+        var signed = $"{EncodeBase64Url("""{"alg":"RS256"}"""u8)}.{EncodeBase64Url(JsonSerializer.SerializeToUtf8Bytes(claims))}";
         var signature = key.SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
-        return [new("grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer"), new("assertion", $"{signed}.{Encode(signature)}")];
+        return [new("grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer"), new("assertion", $"{signed}.{EncodeBase64Url(signature)}")];
     }
 
-    private static string Encode(ReadOnlySpan<byte> bytes) => Base64Url.EncodeToString(bytes);
+    private static string EncodeBase64Url(ReadOnlySpan<byte> bytes) => Base64Url.EncodeToString(bytes);
 
     private static RSA ReadKey(string path, string? secret)
     {

@@ -50,7 +50,7 @@ internal sealed class ObjectType
     public Schema ToSchema(IEnumerable<ObjectField> fields) => Schema.OfStruct(
         $"io.confluent.salesforce.{Name}",
         [
-            .. fields.Select(field => new Field(field.Name, SchemaOf(field).Optional())), new Field(ObjectTypeField, Schema.String.Optional()),
+            .. fields.Select(field => new Field(field.Name, GetFieldSchema(field).Optional())), new Field(ObjectTypeField, Schema.String.Optional()),
             new Field(EventTypeField, Schema.String.Optional())
         ]);
 
@@ -90,7 +90,7 @@ internal sealed class ObjectType
         description.GetProperty("createable").GetBoolean(),
         description.GetProperty("updateable").GetBoolean());
 
-    private static Schema SchemaOf(ObjectField field) => field.Type switch
+    private static Schema GetFieldSchema(ObjectField field) => field.Type switch
     {
         "boolean" => Schema.Boolean,
         "int" => Schema.Int32,

@@ -39,10 +39,10 @@ internal sealed class SalesforceException(int status, string code, string messag
             var root = json.RootElement;
             var isErrorList = root.ValueKind == JsonValueKind.Array && root.GetArrayLength() > 0;
             var error = isErrorList ? root[0] : root;
-            var code = Find(error, "errorCode") ?? Find(error, "error");
+            var code = FindString(error, "errorCode") ?? FindString(error, "error");
             if (code is not null)
             {
-                var detail = Find(error, "message") ?? Find(error, "error_description");
+                var detail = FindString(error, "message") ?? FindString(error, "error_description");
                 return new SalesforceException(
                     status, code, $"Salesforce responded with {status} {code}: {detail}", retryAfter);
             }
@@ -62,7 +62,7 @@ internal sealed class SalesforceException(int status, string code, string messag
             status, code: "", $"Salesforce responded with {status} {response.ReasonPhrase}: {text}", retryAfter);
     }
 
-    private static string? Find(JsonElement error, string name)
+    private static string? FindString(JsonElement error, string name)
     {
         if (error.ValueKind != JsonValueKind.Object || !error.TryGetProperty(name, out var value))
         {

@@ -84,7 +84,7 @@ internal static class SalesforceKeys
         new(LowerCase, ConfigType.Boolean, "Whether the topic's name is in lower case.") { Default = "true", Group = "Topic" },
     ];
 
-    public static string TopicOf(ConfigValues config, string objectType, string eventType)
+    public static string GetTopicName(ConfigValues config, string objectType, string eventType)
     {
         var topic = config.GetString(Topic).Replace("${_ObjectType}", objectType, StringComparison.Ordinal)
             .Replace("${_EventType}", eventType, StringComparison.Ordinal);

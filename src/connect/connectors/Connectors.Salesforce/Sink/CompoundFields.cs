@@ -8,7 +8,7 @@ internal sealed class CompoundFields(ObjectType type, IReadOnlyCollection<string
     /// <exception cref="DataException">A part has a value, and the type has no field for it.</exception>
     public void Flatten(Dictionary<string, object?> fields)
     {
-        var header = MembersOf(fields.GetValueOrDefault(EventRecords.Header));
+        var header = FindMembers(fields.GetValueOrDefault(EventRecords.Header));
         var changed = header?.GetValueOrDefault("changedFields") as IReadOnlyList<object?> ?? [];
         foreach (var (name, value) in fields.ToList())
         {
@@ -19,10 +19,10 @@ internal sealed class CompoundFields(ObjectType type, IReadOnlyCollection<string
 
             // A change that clears a whole compound field may name its parts only in the header.
             var cleared = changed.OfType<string>().Where(path => value is null && path.StartsWith($"{name}.", StringComparison.Ordinal));
-            var parts = MembersOf(value) ?? cleared.Distinct().ToDictionary(path => path[(name.Length + 1)..], _ => (object?)null);
+            var parts = FindMembers(value) ?? cleared.Distinct().ToDictionary(path => path[(name.Length + 1)..], _ => (object?)null);
             foreach (var (part, partValue) in parts.Where(part => !IsIgnored($"{name}.{part.Key}")))
             {
-                var fieldName = NameOfPart(name, part);
+                var fieldName = GetPartFieldName(name, part);
                 if (type.Find(fieldName) is not null || IsIgnored(fieldName))
                 {
                     fields.TryAdd(fieldName, partValue);
@@ -40,7 +40,7 @@ internal sealed class CompoundFields(ObjectType type, IReadOnlyCollection<string
     private static bool IsCompound(ObjectField? field) =>
         field is { Type: "address" or "location" } or { Name: "Name", IsCreatable: false, IsUpdatable: false };
 
-    private static Dictionary<string, object?>? MembersOf(object? value) => value switch
+    private static Dictionary<string, object?>? FindMembers(object? value) => value switch
     {
         Struct members => members.Schema.Fields.ToDictionary(field => field.Name, field => members[field.Name]),
         IReadOnlyDictionary<object, object?> map => map.ToDictionary(member => $"{member.Key}", member => member.Value),
@@ -48,7 +48,7 @@ internal sealed class CompoundFields(ObjectType type, IReadOnlyCollection<string
     };
 
     /// <summary>The part City is <c>MailingCity</c> in <c>MailingAddress</c>, and <c>Site__City__s</c> in <c>Site__c</c>.</summary>
-    private static string NameOfPart(string compound, string part)
+    private static string GetPartFieldName(string compound, string part)
     {
         if (compound.EndsWith("__c", StringComparison.OrdinalIgnoreCase))
         {

@@ -18,7 +18,7 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
         new() { Times = JsonTimes.Text, Floats = JsonFloats.Shortest, RefusesNonFinite = true, ReplacesLoneSurrogates = true };
 
     /// <summary>The fields that the Salesforce sources add to a record. They are not written.</summary>
-    private static readonly HashSet<string> Known = new(StringComparer.OrdinalIgnoreCase)
+    private static readonly HashSet<string> SourceMetadataFields = new(StringComparer.OrdinalIgnoreCase)
     {
         ObjectType.ObjectTypeField,
         ObjectType.EventTypeField,
@@ -28,18 +28,18 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
     };
 
     /// <exception cref="DataException">The record cannot be written.</exception>
-    public SObjectChange Make(SinkRecord record)
+    public SObjectChange CreateChange(SinkRecord record)
     {
         if (record.Value is null)
         {
-            var key = TextOf(record.Key) ?? throw new DataException("The record has neither a key nor a value.");
+            var key = FormatId(record.Key) ?? throw new DataException("The record has neither a key nor a value.");
             return new SObjectChange(record, SObjectOperation.Delete, key, new Dictionary<string, object?>());
         }
 
-        var fields = FieldsOf(record.Value);
+        var fields = ReadFields(record.Value);
         var operation = settings.Operation ?? ChooseOperation(fields);
         var id = operation == SObjectOperation.Insert ? null : GetId(fields);
-        var writable = operation == SObjectOperation.Delete ? [] : Writable(fields, operation);
+        var writable = operation == SObjectOperation.Delete ? [] : SelectWritableFields(fields, operation);
         return new SObjectChange(record, operation, id, writable);
     }
 
@@ -61,11 +61,11 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
     private string GetId(Dictionary<string, object?> fields)
     {
         var idField = settings.ExternalId ?? IdName;
-        return TextOf(fields.GetValueOrDefault(idField))
+        return FormatId(fields.GetValueOrDefault(idField))
             ?? throw new DataException($"The record has no {idField}, by which Salesforce finds it.");
     }
 
-    private static Dictionary<string, object?> FieldsOf(object value) => value switch
+    private static Dictionary<string, object?> ReadFields(object value) => value switch
     {
         Struct structValue => structValue.Schema.Fields.Select((field, index) => (field.Name, Value: structValue[index]))
             .ToDictionary(field => field.Name, field => field.Value, StringComparer.OrdinalIgnoreCase),
@@ -75,7 +75,7 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
             $"The value must have fields, and it is {value.GetType().Name}. Its converter should be one for JSON, Avro or Protobuf."),
     };
 
-    private static string? TextOf(object? value) => value switch
+    private static string? FormatId(object? value) => value switch
     {
         null => null,
         byte[] bytes => Encoding.UTF8.GetString(bytes),
@@ -89,10 +89,10 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
 
     private static object? ConvertValue(ObjectField field, object? value) => (field.Type, value) switch
     {
-        ("date", int or (long and < 1_000_000)) => Write(field, TimeOf(field, value, TimeSpan.TicksPerDay)),
-        ("date" or "datetime", long) => Write(field, TimeOf(field, value, TimeSpan.TicksPerMillisecond)),
-        ("date" or "datetime", DateTime time) => Write(field, time),
-        ("time", int and >= (int)TimeSpan.MillisecondsPerDay) => throw OutOfRange(field, value),
+        ("date", int or (long and < 1_000_000)) => FormatTime(field, ToDateTime(field, value, TimeSpan.TicksPerDay)),
+        ("date" or "datetime", long) => FormatTime(field, ToDateTime(field, value, TimeSpan.TicksPerMillisecond)),
+        ("date" or "datetime", DateTime time) => FormatTime(field, time),
+        ("time", int and >= (int)TimeSpan.MillisecondsPerDay) => throw CreateOutOfRangeError(field, value),
         (_, TimeOnly) => JavaText.Of(value),
         (_, Struct or IReadOnlyDictionary<object, object?> or IReadOnlyList<object?>) =>
             throw new DataException($"The field {field.Name} of {field.Type} cannot take a value with parts."),
@@ -100,27 +100,27 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
     };
 
     /// <param name="number">A count of units since 1970.</param>
-    private static DateTime TimeOf(ObjectField field, object number, long ticksPerUnit)
+    private static DateTime ToDateTime(ObjectField field, object number, long ticksPerUnit)
     {
         var ticks = DateTime.UnixEpoch.Ticks + ((Int128)Convert.ToInt64(number, CultureInfo.InvariantCulture) * ticksPerUnit);
         if (ticks < 0 || ticks > DateTime.MaxValue.Ticks)
         {
-            throw OutOfRange(field, number);
+            throw CreateOutOfRangeError(field, number);
         }
 
         return new DateTime((long)ticks, DateTimeKind.Utc);
     }
 
-    private static DataException OutOfRange(ObjectField field, object number) =>
+    private static DataException CreateOutOfRangeError(ObjectField field, object number) =>
         new($"{number} is no {field.Type} that the field {field.Name} can take. {SObjectSinkSettings.IgnoredKey} leaves fields out.");
 
-    private static string Write(ObjectField field, DateTime time)
+    private static string FormatTime(ObjectField field, DateTime time)
     {
         var format = field.Type == "date" ? "yyyy-MM-dd" : "yyyy-MM-dd'T'HH:mm:ss.fff'Z'";
         return time.ToString(format, CultureInfo.InvariantCulture);
     }
 
-    private Dictionary<string, object?> Writable(Dictionary<string, object?> fields, SObjectOperation operation)
+    private Dictionary<string, object?> SelectWritableFields(Dictionary<string, object?> fields, SObjectOperation operation)
     {
         new CompoundFields(type, settings.Ignored).Flatten(fields);
         var result = new Dictionary<string, object?>();
@@ -128,7 +128,7 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
         {
             var isId = name.Equals(IdName, StringComparison.OrdinalIgnoreCase)
                 || name.Equals(settings.ExternalId, StringComparison.OrdinalIgnoreCase);
-            if (isId || Known.Contains(name) || settings.Ignored.Contains(name, StringComparer.OrdinalIgnoreCase))
+            if (isId || SourceMetadataFields.Contains(name) || settings.Ignored.Contains(name, StringComparer.OrdinalIgnoreCase))
             {
                 continue;
             }
@@ -154,7 +154,7 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
 
         if (settings.ExternalId is { } externalId && operation == SObjectOperation.Insert && fields.GetValueOrDefault(externalId) is { } externalIdValue)
         {
-            result[externalId] = type.Find(externalId) is { } field ? ToJson(field, externalIdValue) : TextOf(externalIdValue);
+            result[externalId] = type.Find(externalId) is { } field ? ToJson(field, externalIdValue) : FormatId(externalIdValue);
         }
 
         return result;

@@ -43,7 +43,7 @@ internal sealed partial class SObjectSinkTask() : BatchSinkTask("Salesforce")
             SObjectChange change;
             try
             {
-                change = _records.Make(record);
+                change = _records.CreateChange(record);
             }
             catch (DataException e)
             {

@@ -14,14 +14,14 @@ internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings
         var operation = changes[0].Operation;
         if (operation == SObjectOperation.Insert)
         {
-            var records = changes.Select(change => Body(change, idField: null, change.Id));
+            var records = changes.Select(change => CreateBody(change, idField: null, change.Id));
             return await SendAsync(HttpMethod.Post, "composite/sobjects", [.. records], cancellation);
         }
 
         if (operation == SObjectOperation.Upsert)
         {
             var path = $"composite/sobjects/{type.Name}/{settings.ExternalId}";
-            var records = changes.Select(change => Body(change, settings.ExternalId, change.Id));
+            var records = changes.Select(change => CreateBody(change, settings.ExternalId, change.Id));
             return await SendAsync(HttpMethod.Patch, path, [.. records], cancellation);
         }
 
@@ -54,7 +54,7 @@ internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings
 
         if (operation == SObjectOperation.Update)
         {
-            var records = changes.Select(change => Body(change, "id", ids[change.Id!]));
+            var records = changes.Select(change => CreateBody(change, "id", ids[change.Id!]));
             return await SendAsync(HttpMethod.Patch, "composite/sobjects", [.. records], cancellation);
         }
 
@@ -66,7 +66,7 @@ internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings
     private SalesforceException CreateNotFoundError(SObjectChange change) =>
         new(404, "INVALID_CROSS_REFERENCE_KEY", $"There is no {type.Name} whose {settings.ExternalId} is '{change.Id}'.");
 
-    private Dictionary<string, object?> Body(SObjectChange change, string? idField, string? id)
+    private Dictionary<string, object?> CreateBody(SObjectChange change, string? idField, string? id)
     {
         var body = new Dictionary<string, object?> { ["attributes"] = new Dictionary<string, string> { ["type"] = type.Name } };
         if (idField is not null)
@@ -92,10 +92,10 @@ internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings
         }
 
         using var response = await client.CallAsync(method, path, body, cancellation);
-        return [.. response.RootElement.EnumerateArray().Select(ErrorOf)];
+        return [.. response.RootElement.EnumerateArray().Select(FindError)];
     }
 
-    private static SalesforceException? ErrorOf(JsonElement result)
+    private static SalesforceException? FindError(JsonElement result)
     {
         if (result.GetProperty("success").GetBoolean())
         {
@@ -118,17 +118,17 @@ internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings
         string externalId, IReadOnlyList<SObjectChange> changes, CancellationToken cancellation)
     {
         var isNumber = type.Find(externalId)?.Type is "double" or "int";
-        var literals = changes.Select(change => isNumber ? NumberOf(change.Id!) : QuoteString(change.Id!)).Distinct();
+        var literals = changes.Select(change => isNumber ? NormalizeNumber(change.Id!) : QuoteString(change.Id!)).Distinct();
         var query = $"SELECT Id,{externalId} FROM {type.Name} WHERE {externalId} IN ({string.Join(',', literals)})";
         var path = $"query/?q={Uri.EscapeDataString(query)}";
         using var response = await client.CallAsync(HttpMethod.Get, path, null, cancellation);
         var byExternalId = response.RootElement.GetProperty("records").EnumerateArray()
             .ToLookup(
-                record => TextOf(record.GetProperty(externalId)), record => record.GetProperty("Id").GetString()!, StringComparer.OrdinalIgnoreCase);
+                record => NormalizeJsonId(record.GetProperty(externalId)), record => record.GetProperty("Id").GetString()!, StringComparer.OrdinalIgnoreCase);
         var salesforceIds = new Dictionary<string, string>();
         foreach (var id in changes.Select(change => change.Id!).Distinct())
         {
-            var normalized = isNumber ? NumberOf(id) : id;
+            var normalized = isNumber ? NormalizeNumber(id) : id;
             if (byExternalId.Contains(normalized))
             {
                 salesforceIds.Add(id, byExternalId[normalized].First());
@@ -146,10 +146,10 @@ internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings
         return $"'{escaped}'";
     }
 
-    private static string TextOf(JsonElement value) => value.ValueKind == JsonValueKind.Number ? NumberOf(value.GetRawText()) : value.ToString();
+    private static string NormalizeJsonId(JsonElement value) => value.ValueKind == JsonValueKind.Number ? NormalizeNumber(value.GetRawText()) : value.ToString();
 
     /// <summary>Normalizes a number, so that 1 and 1.0 are equal.</summary>
-    private static string NumberOf(string text)
+    private static string NormalizeNumber(string text)
     {
         if (!double.TryParse(text, System.Globalization.CultureInfo.InvariantCulture, out var number))
         {

@@ -17,7 +17,7 @@ internal sealed class ChangeSource(
     private readonly Envelope _envelope = new(settings);
     private Position? _position = position;
     private ChangeStream? _stream;
-    private Position? _rest;
+    private Position? _lastIdlePosition;
     private bool _hasSnapshot;
     private Captures? _reported;
 
@@ -28,16 +28,16 @@ internal sealed class ChangeSource(
     private MissedChanges Missed => new(settings, context, forget: ForgetPosition);
 
     public IAsyncEnumerable<SourceRecord> ReadAsync(CancellationToken cancellation) =>
-        Missed.WatchAsync(ReadOnAsync(cancellation), findReason: null, cancellation);
+        Missed.WatchAsync(ReadSnapshotAndChangesAsync(cancellation), findReason: null, cancellation);
 
     public IReadOnlyDictionary<string, object?>? FindRest()
     {
-        if (_stream?.Rest is not { } idlePosition || ReferenceEquals(idlePosition, _rest))
+        if (_stream?.Rest is not { } idlePosition || ReferenceEquals(idlePosition, _lastIdlePosition))
         {
             return null;
         }
 
-        _rest = idlePosition;
+        _lastIdlePosition = idlePosition;
         return idlePosition.ToOffset();
     }
 
@@ -86,14 +86,14 @@ internal sealed class ChangeSource(
         };
     }
 
-    private async IAsyncEnumerable<SourceRecord> ReadOnAsync([EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<SourceRecord> ReadSnapshotAndChangesAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
         await using var session = await open(settings.Connection, cancellation);
         var catalog = new Catalog(session, settings);
         await catalog.CheckEnabledAsync(cancellation);
         var (end, _) = await catalog.FindEndAsync(cancellation);
         var captures = await catalog.ListAsync(cancellation);
-        Report(captures);
+        ReportUnreadTables(captures);
         var next = new Position(end) { Tables = Coverage.TablesAt(captures, end) };
         if (NeedsSnapshot())
         {
@@ -110,7 +110,7 @@ internal sealed class ChangeSource(
                 }
             }
 
-            progress.Reset(ChunkSource.BegunOf(captures).Select(ChunkSource.ListedOf));
+            progress.Reset(ChunkSource.GetStartedInstances(captures).Select(ChunkSource.ToListedTable));
             // Store the position before the first row: after a crash, it tells from where the rows that have arrived must be followed.
             _position = next with { IsInSnapshot = true };
             yield return SourceRecord.OfOffset(_envelope.Partition, _position.ToOffset());
@@ -133,14 +133,14 @@ internal sealed class ChangeSource(
         yield return SourceRecord.OfOffset(_envelope.Partition, _position.ToOffset());
         await using var chunks = new ChunkSource(open, settings, _envelope, delivered: () => _stream!.Position.Commit);
         await using var incremental = new IncrementalSnapshot(settings, _envelope, context, progress, chunks);
-        _stream = new ChangeStream(session, catalog, settings, _envelope, incremental, _position, Report);
+        _stream = new ChangeStream(session, catalog, settings, _envelope, incremental, _position, ReportUnreadTables);
         await foreach (var record in _stream.ReadAsync(cancellation))
         {
             yield return record;
         }
     }
 
-    private void Report(Captures captures)
+    private void ReportUnreadTables(Captures captures)
     {
         if (_reported is not null && _reported.Uncaptured.SequenceEqual(captures.Uncaptured) && _reported.Instances.Count == captures.Instances.Count)
         {

@@ -12,13 +12,13 @@ internal sealed class ChangeStream(
     ISession session, Catalog catalog, SqlServerSettings settings, Envelope envelope, IncrementalSnapshot incremental, Position from,
     Action<Captures> reportTables)
 {
-    private volatile Position? _rest;
+    private volatile Position? _idlePosition;
 
     /// <summary>The position after the last record that was returned.</summary>
     public Position Position { get; private set; } = from;
 
     /// <summary>The position after the last round; null during a round. Another thread may ask.</summary>
-    public Position? Rest => _rest;
+    public Position? Rest => _idlePosition;
 
     /// <inheritdoc cref="IChangeSource.IsWithinChange"/>
     public bool IsWithinChange { get; private set; }
@@ -54,7 +54,7 @@ internal sealed class ChangeStream(
 
             reportTables(captures);
             HasBegun = true;
-            _rest = null;
+            _idlePosition = null;
             Position = Position with { Tables = Coverage.TablesAt(captures, Position.Next) };
             await foreach (var record in ReadRoundAsync(captures, end, zone, cancellation))
             {
@@ -66,7 +66,7 @@ internal sealed class ChangeStream(
     /// <returns>Why the changes do not continue at a position; null if they do.</returns>
     public static async Task<string?> FindGapAsync(Catalog catalog, Captures captures, Position position, CancellationToken cancellation)
     {
-        if (!await catalog.HasAsync(position.Commit, cancellation))
+        if (!await catalog.HasCommitAsync(position.Commit, cancellation))
         {
             return $"the server does not know the commit {position.Commit}. Its changes were cleaned up, or the database was restored or replaced";
         }
@@ -79,7 +79,7 @@ internal sealed class ChangeStream(
         Captures captures, Lsn end, TimeSpan zone, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var readersToAdvance = new List<ChangeTableReader>();
-        foreach (var (instance, first, last) in Coverage.Divide(captures, Position.Next, end))
+        foreach (var (instance, first, last) in Coverage.SplitIntoRanges(captures, Position.Next, end))
         {
             var shape = await catalog.DescribeChangesAsync(instance, cancellation);
             readersToAdvance.Add(new ChangeTableReader(session, instance, shape, first, last, settings.BatchRows));
@@ -106,12 +106,12 @@ internal sealed class ChangeStream(
             if (!hasChange)
             {
                 Position = new Position(end) { Tables = Coverage.TablesAt(captures, end) };
-                _rest = Position;
+                _idlePosition = Position;
                 yield break;
             }
 
             transaction ??= new OpenTransaction(settings, envelope, head.Change, zone);
-            foreach (var record in Deliver(transaction, head.Change))
+            foreach (var record in DeliverChange(transaction, head.Change))
             {
                 yield return record;
             }
@@ -138,7 +138,7 @@ internal sealed class ChangeStream(
 
             foreach (var reader in readersToAdvance)
             {
-                if (reader.Take() is { } change)
+                if (reader.TakeNextChange() is { } change)
                 {
                     heads.Enqueue((reader, change), change.Place);
                 }
@@ -150,7 +150,7 @@ internal sealed class ChangeStream(
     }
 
     /// <summary>Only the last record of a change carries the new offset, so a restart never skips the rest of a change.</summary>
-    private IEnumerable<SourceRecord> Deliver(OpenTransaction transaction, Change change)
+    private IEnumerable<SourceRecord> DeliverChange(OpenTransaction transaction, Change change)
     {
         // The records of a repeated row are made and dropped, so that the later ones have their right places in the transaction.
         var records = transaction.Add(change, Position.ToOffset());

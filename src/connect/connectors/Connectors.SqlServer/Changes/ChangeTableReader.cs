@@ -12,7 +12,7 @@ internal sealed record Change(ChangePosition Place, WideTime? Committed, Capture
 internal sealed class ChangeTableReader(ISession session, CaptureInstance instance, TableShape shape, Lsn first, Lsn last, int pageRows)
 {
     /// <summary>The four columns of <see cref="ChangePosition"/>, and the time. The values follow, and then a flag for each large column.</summary>
-    private const int Head = 5;
+    private const int MetadataColumns = 5;
     private const int TimeColumn = 4;
 
     private readonly Queue<string?[]> _rows = [];
@@ -31,10 +31,10 @@ internal sealed class ChangeTableReader(ISession session, CaptureInstance instan
             ("@lsn", _fetched.Commit), ("@command", _fetched.Command), ("@sequence", _fetched.Sequence), ("@operation", _fetched.Operation),
             ("@last", last), ("@rows", limit),
         ];
-        await foreach (var row in session.ReadAsync(Statement(), parameters, cancellation))
+        await foreach (var row in session.ReadAsync(BuildPageQuery(), parameters, cancellation))
         {
             _rows.Enqueue(row);
-            _fetched = PlaceOf(row);
+            _fetched = ParsePosition(row);
             count++;
         }
 
@@ -42,15 +42,15 @@ internal sealed class ChangeTableReader(ISession session, CaptureInstance instan
     }
 
     /// <returns>Null at the end of the range.</returns>
-    public Change? Take()
+    public Change? TakeNextChange()
     {
         if (!_rows.TryDequeue(out var row))
         {
             return null;
         }
 
-        var place = PlaceOf(row);
-        var values = ValuesOf(row);
+        var place = ParsePosition(row);
+        var values = GetValues(row);
         string?[]? old = null;
         switch (place.Operation)
         {
@@ -62,7 +62,7 @@ internal sealed class ChangeTableReader(ISession session, CaptureInstance instan
             case ChangePosition.BeforeUpdate:
                 (var afterRow, place) = TakeAfterImage(place.Commit);
                 old = values;
-                values = ValuesOf(afterRow);
+                values = GetValues(afterRow);
                 RestoreOldLargeValues(old, values, afterRow);
                 break;
             default:
@@ -70,14 +70,14 @@ internal sealed class ChangeTableReader(ISession session, CaptureInstance instan
         }
 
         var committed = row[TimeColumn] is { } time ? TimeText.Read(time) : default(WideTime?);
-        return new Change(place, committed, shape.For(values, old), values, old);
+        return new Change(place, committed, shape.GetTableFor(values, old), values, old);
     }
 
     private (string?[] Row, ChangePosition Position) TakeAfterImage(Lsn commit)
     {
         if (_rows.TryDequeue(out var row))
         {
-            var position = PlaceOf(row);
+            var position = ParsePosition(row);
             if (position.Operation == ChangePosition.AfterUpdate && position.Commit == commit)
             {
                 return (row, position);
@@ -90,7 +90,7 @@ internal sealed class ChangeTableReader(ISession session, CaptureInstance instan
     /// <summary>The server leaves out the old value of a large column that an update has not changed.</summary>
     private void RestoreOldLargeValues(string?[] old, string?[] values, string?[] afterRow)
     {
-        var flagIndex = Head + values.Length;
+        var flagIndex = MetadataColumns + values.Length;
         foreach (var (index, column) in shape.Columns.Index().Where(entry => entry.Item.IsLarge))
         {
             var isUnchanged = afterRow[flagIndex] == "0";
@@ -120,24 +120,24 @@ internal sealed class ChangeTableReader(ISession session, CaptureInstance instan
     private MissedChangesException CreateIncompleteUpdateError(Lsn commit) =>
         new($"cdc.{instance.ChangeTable} has only one row of an update in the transaction {commit}");
 
-    private string?[] ValuesOf(string?[] row) => row[Head..(Head + shape.Columns.Count)];
+    private string?[] GetValues(string?[] row) => row[MetadataColumns..(MetadataColumns + shape.Columns.Count)];
 
-    private ChangePosition PlaceOf(string?[] row)
+    private ChangePosition ParsePosition(string?[] row)
     {
         if (row[1] is null)
         {
             throw new ConnectException($"cdc.{instance.ChangeTable} has rows without __$command_id, from a server before 2016. Their order is unknown.");
         }
 
-        return new ChangePosition(Lsn.Parse(row[0]!), Catalog.Number(row[1]), Lsn.Parse(row[2]!), Catalog.Number(row[3]));
+        return new ChangePosition(Lsn.Parse(row[0]!), Catalog.ParseInt(row[1]), Lsn.Parse(row[2]!), Catalog.ParseInt(row[3]));
     }
 
-    private string Statement()
+    private string BuildPageQuery()
     {
         const string Place = "c.[__$start_lsn], c.[__$command_id], c.[__$seqval], c.[__$operation]";
         var flags = shape.Columns.Where(column => column.IsLarge).Select(column => $"sys.fn_cdc_is_bit_set({column.Ordinal}, c.[__$update_mask])");
         return $"""
-            SELECT {string.Join(", ", [Place, "m.tran_end_time", .. shape.Select(), .. flags])}
+            SELECT {string.Join(", ", [Place, "m.tran_end_time", .. shape.GetSelectExpressions(), .. flags])}
             FROM cdc.{Session.Quote(instance.ChangeTable)} AS c LEFT JOIN cdc.lsn_time_mapping AS m ON m.start_lsn = c.[__$start_lsn]
             WHERE c.[__$start_lsn] > @lsn AND c.[__$start_lsn] <= @last
               OR c.[__$start_lsn] = @lsn AND (

@@ -22,10 +22,10 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
     public TimeSpan ListInterval => TimeSpan.FromSeconds(Math.Clamp(settings.PollInterval.TotalSeconds * 60, 1, 60));
 
     /// <summary>The newest change table of each table for which the capture job has begun.</summary>
-    public static IEnumerable<CaptureInstance> BegunOf(Captures captures) =>
+    public static IEnumerable<CaptureInstance> GetStartedInstances(Captures captures) =>
         captures.Instances.Where(instance => instance.Start is not null).GroupBy(instance => instance.Table.Id, (_, ofTable) => ofTable.Last());
 
-    public static ListedTable ListedOf(CaptureInstance instance) => new(instance.Table.Schema, instance.Table.Name, $"{instance.Table.Id}");
+    public static ListedTable ToListedTable(CaptureInstance instance) => new(instance.Table.Schema, instance.Table.Name, $"{instance.Table.Id}");
 
     public async Task<IReadOnlyList<ListedTable>> ListAsync(CancellationToken cancellation)
     {
@@ -35,15 +35,15 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
             var catalog = new Catalog(session, settings);
             var tables = new List<ListedTable>();
             var orders = new Dictionary<(int, string), string?>();
-            foreach (var instance in BegunOf(await catalog.ListAsync(cancellation)))
+            foreach (var instance in GetStartedInstances(await catalog.ListAsync(cancellation)))
             {
                 if (!_keyOrders.TryGetValue((instance.Id, instance.Version), out var order))
                 {
-                    order = KeyOrderOf(await catalog.DescribeAsync(instance, isSnapshot: true, cancellation));
+                    order = FindKeyOrder(await catalog.DescribeAsync(instance, isSnapshot: true, cancellation));
                 }
 
                 orders[(instance.Id, instance.Version)] = order;
-                tables.Add(ListedOf(instance) with { KeyOrder = order });
+                tables.Add(ToListedTable(instance) with { KeyOrder = order });
             }
 
             _keyOrders = orders;
@@ -51,14 +51,14 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
         }
         catch (Exception e) when (e is SqlException or RetriableException)
         {
-            throw Delay(e);
+            throw CreateDelayedException(e);
         }
     }
 
     public async IAsyncEnumerable<SnapshotRow> ReadAsync(ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
     {
         await using var rows = ReadRowsAsync(query, cancellation).GetAsyncEnumerator(cancellation);
-        while (await MoveAsync(rows))
+        while (await MoveNextOrDelayAsync(rows))
         {
             yield return rows.Current;
         }
@@ -66,7 +66,7 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
 
     public async Task<Func<bool>> FindHighWatermarkAsync(CancellationToken cancellation)
     {
-        var (end, _) = await new Catalog(await OpenAsync(cancellation), settings).FindEndAsync(cancellation);
+        var (end, _) = await new Catalog(await GetOrOpenSessionAsync(cancellation), settings).FindEndAsync(cancellation);
         return () => end <= delivered();
     }
 
@@ -82,7 +82,7 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
         }
     }
 
-    private async Task<ISession> OpenAsync(CancellationToken cancellation)
+    private async Task<ISession> GetOrOpenSessionAsync(CancellationToken cancellation)
     {
         if (_session is null)
         {
@@ -97,27 +97,27 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
 
     private async IAsyncEnumerable<SnapshotRow> ReadRowsAsync(ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var session = await OpenAsync(cancellation);
+        var session = await GetOrOpenSessionAsync(cancellation);
         var catalog = new Catalog(session, settings);
         var captures = await catalog.ListAsync(cancellation);
         var wanted = query.Table with { KeyOrder = null };
-        var instance = BegunOf(captures).FirstOrDefault(candidate => ListedOf(candidate) == wanted)
+        var instance = GetStartedInstances(captures).FirstOrDefault(candidate => ToListedTable(candidate) == wanted)
             ?? throw new SnapshotDelayedException("the table is not captured any more");
         var shape = await catalog.DescribeAsync(instance, isSnapshot: true, cancellation);
-        if (KeyOrderOf(shape) != query.Table.KeyOrder)
+        if (FindKeyOrder(shape) != query.Table.KeyOrder)
         {
             throw new SnapshotDelayedException("the table has just been altered");
         }
 
         var parameters = new List<(string, object)>();
-        var statement = shape.SelectFrom(instance.Table) + RangeOf(query, shape.Key, parameters);
+        var statement = shape.BuildSelectQuery(instance.Table) + BuildRangeClauses(query, shape.Key, parameters);
         await foreach (var values in session.ReadAsync(statement, parameters, cancellation))
         {
-            yield return new SnapshotRow(shape.For(values), values);
+            yield return new SnapshotRow(shape.GetTableFor(values), values);
         }
     }
 
-    private static string RangeOf(ChunkQuery query, IReadOnlyList<Column> key, List<(string, object)> parameters)
+    private static string BuildRangeClauses(ChunkQuery query, IReadOnlyList<Column> key, List<(string, object)> parameters)
     {
         if (query.MaxRows is not { } count)
         {
@@ -143,7 +143,7 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
             for (var i = values.Length - 1; i >= 0; i--)
             {
                 var parameter = $"@key{parameters.Count}";
-                var value = ValueOf(key[i].Type, parameter);
+                var value = FindCastExpression(key[i].Type, parameter);
                 parameters.Add((parameter, values[i]!));
                 if (condition is null)
                 {
@@ -161,7 +161,7 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
 
     /// <summary>The expression that makes a value of a type from a text.</summary>
     /// <returns>Null for types whose texts do not give their order for certain. Comparing a varchar with Unicode, for one, changes it.</returns>
-    private static string? ValueOf(ServerType type, string parameter) => type.Name switch
+    private static string? FindCastExpression(ServerType type, string parameter) => type.Name switch
     {
         "bit" or "tinyint" or "smallint" or "int" or "bigint" => $"CAST({parameter} AS {type.Name})",
         "decimal" or "numeric" => $"CAST({parameter} AS {type.Name}({type.Precision}, {type.Scale}))",
@@ -169,9 +169,9 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
         _ => null,
     };
 
-    private static string? KeyOrderOf(TableShape shape)
+    private static string? FindKeyOrder(TableShape shape)
     {
-        if (shape.Key.Count == 0 || shape.Key.Any(column => ValueOf(column.Type, "") is null))
+        if (shape.Key.Count == 0 || shape.Key.Any(column => FindCastExpression(column.Type, "") is null))
         {
             return null;
         }
@@ -179,7 +179,7 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
         return string.Join(',', shape.Key.Select(column => $"{column.Name} {column.Type.Name} {column.Type.Scale}"));
     }
 
-    private async ValueTask<bool> MoveAsync(IAsyncEnumerator<SnapshotRow> rows)
+    private async ValueTask<bool> MoveNextOrDelayAsync(IAsyncEnumerator<SnapshotRow> rows)
     {
         try
         {
@@ -188,11 +188,11 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
         catch (Exception e) when (e is SqlException or RetriableException)
         {
             await DisposeAsync();
-            throw Delay(e);
+            throw CreateDelayedException(e);
         }
     }
 
-    private static SnapshotDelayedException Delay(Exception error) => new(error.Message.TrimEnd('.'), error)
+    private static SnapshotDelayedException CreateDelayedException(Exception error) => new(error.Message.TrimEnd('.'), error)
     {
         NeedsUser = error is SqlException { Number: not (LockTimeoutError or SqlServerErrors.InvalidObjectName) }
             && !SqlExceptions.IsTransient(error)

@@ -24,7 +24,7 @@ internal static class Coverage
     }
 
     /// <summary>The ranges of commits to read, both ends included. A newer change table takes over from its first commit on.</summary>
-    public static IEnumerable<(CaptureInstance Instance, Lsn First, Lsn Last)> Divide(Captures captures, Lsn first, Lsn last)
+    public static IEnumerable<(CaptureInstance Instance, Lsn First, Lsn Last)> SplitIntoRanges(Captures captures, Lsn first, Lsn last)
     {
         foreach (var tableInstances in captures.Instances.Where(instance => instance.Start is not null).GroupBy(instance => instance.Table.Id))
         {

@@ -36,16 +36,16 @@ internal sealed class Snapshot(ISession session, Catalog catalog, SqlServerSetti
             var table = instance.Table;
             context.ReportStatus(Subject, $"Reads the rows of {table}, table {index + 1} of {newest.Count}.");
             var shape = await catalog.DescribeAsync(instance, isSnapshot: true, cancellation);
-            await IsolateAsync(settings.Isolation, cancellation);
-            await foreach (var values in session.ReadAsync(shape.SelectFrom(table), [], cancellation))
+            await SetIsolationLevelAsync(settings.Isolation, cancellation);
+            await foreach (var values in session.ReadAsync(shape.BuildSelectQuery(table), [], cancellation))
             {
-                yield return new SnapshotRow(shape.For(values), values);
+                yield return new SnapshotRow(shape.GetTableFor(values), values);
             }
 
-            await IsolateAsync("READ COMMITTED", cancellation);
+            await SetIsolationLevelAsync("READ COMMITTED", cancellation);
         }
     }
 
-    private async Task IsolateAsync(string level, CancellationToken cancellation) =>
+    private async Task SetIsolationLevelAsync(string level, CancellationToken cancellation) =>
         await session.ReadAsync($"SET TRANSACTION ISOLATION LEVEL {level}", [], cancellation).CountAsync(cancellation);
 }

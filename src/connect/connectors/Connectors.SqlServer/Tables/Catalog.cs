@@ -56,7 +56,7 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
 
     private readonly Dictionary<int, (CaptureInstance Instance, TableShape Shape)> _shapes = [];
 
-    public static int Number(string? text) => int.Parse(text!, CultureInfo.InvariantCulture);
+    public static int ParseInt(string? text) => int.Parse(text!, CultureInfo.InvariantCulture);
 
     /// <exception cref="ConnectException">The database has no change data capture.</exception>
     public async Task CheckEnabledAsync(CancellationToken cancellation)
@@ -77,7 +77,7 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
             var commit = Lsn.Parse(maxLsn);
             if (commit != default)
             {
-                return (commit, TimeSpan.FromMinutes(Number(zoneMinutes)));
+                return (commit, TimeSpan.FromMinutes(ParseInt(zoneMinutes)));
             }
         }
 
@@ -86,7 +86,7 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
     }
 
     /// <summary>Whether the server still lists a commit. The cleanup job removes it with its changes.</summary>
-    public async Task<bool> HasAsync(Lsn commit, CancellationToken cancellation) =>
+    public async Task<bool> HasCommitAsync(Lsn commit, CancellationToken cancellation) =>
         (await QueryAsync("SELECT 1 FROM cdc.lsn_time_mapping WHERE start_lsn = @lsn", [("@lsn", commit)], cancellation)).Count > 0;
 
     public async Task<Captures> ListAsync(CancellationToken cancellation)
@@ -96,7 +96,7 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
         var rows = await QueryAsync(TablesSql, [], cancellation);
         foreach (var row in rows.Where(row => settings.HasTable(row[1]!, row[2]!)))
         {
-            var table = new SourceTable(Id: Number(row[0]), Schema: row[1]!, Name: row[2]!);
+            var table = new SourceTable(Id: ParseInt(row[0]), Schema: row[1]!, Name: row[2]!);
             if (row[3] is not { } changeTableId)
             {
                 uncaptured.Add(table);
@@ -104,7 +104,7 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
             }
 
             var name = row[4] ?? throw new ConnectException($"The user may not read the change table of {table}. It needs SELECT on the schema cdc.");
-            var id = Number(changeTableId);
+            var id = ParseInt(changeTableId);
             Lsn? start = row[5] is { } startText ? Lsn.Parse(startText) : null;
             instances.Add(new CaptureInstance(table, id, name, start, Version: $"{row[6]} {row[7]}"));
         }
@@ -152,11 +152,11 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
             var isDropped = nullability is null;
             var typeIndex = isSnapshot && !isDropped ? SourceTableTypeIndex : ChangeTableTypeIndex;
             var type = new ServerType(
-                Name: row[typeIndex] ?? "", Precision: Number(row[typeIndex + 1]), Scale: Number(row[typeIndex + 2]));
+                Name: row[typeIndex] ?? "", Precision: ParseInt(row[typeIndex + 1]), Scale: ParseInt(row[typeIndex + 2]));
             var isLarge = maxLength == "-1" || type.IsWithoutPast;
-            var defaultValue = ColumnTypes.DefaultOf(row[10], type);
+            var defaultValue = ColumnTypes.ParseDefault(row[10], type);
             return new Column(
-                Name: row[0]!, Ordinal: Number(row[1]), type, IsOptional: nullability != "0", isLarge, defaultValue)
+                Name: row[0]!, Ordinal: ParseInt(row[1]), type, IsOptional: nullability != "0", isLarge, defaultValue)
             {
                 IsDropped = isSnapshot && isDropped
             };

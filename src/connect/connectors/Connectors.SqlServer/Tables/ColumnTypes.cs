@@ -11,23 +11,23 @@ internal sealed record ServerType(string Name, int Precision, int Scale)
     public bool IsWithoutPast => Name is "text" or "ntext" or "image";
 }
 
-/// <summary>Debezium's schemas for SQL Server's types, read from the texts of <see cref="Session.TextOf"/>.</summary>
+/// <summary>Debezium's schemas for SQL Server's types, read from the texts of <see cref="Session.FormatValue"/>.</summary>
 internal sealed partial class ColumnTypes(SqlServerSettings settings) : CommonTypes(settings)
 {
     private readonly string _unavailable = settings.Unavailable;
 
     /// <summary>The expression that reads a column. The server converts CLR types, because the driver would need their assemblies.</summary>
-    public string Select(string column, ServerType type) => type.Name switch
+    public string BuildSelectExpression(string column, ServerType type) => type.Name switch
     {
         "geography" or "geometry" or "hierarchyid" => $"{column}.ToString()",
-        _ => Find(type) is null ? $"CAST({column} AS varbinary(max))" : column,
+        _ => FindKnownType(type) is null ? $"CAST({column} AS varbinary(max))" : column,
     };
 
-    public ColumnType Of(ServerType type) => Find(type) ?? Binary(Convert.FromHexString);
+    public ColumnType ResolveType(ServerType type) => FindKnownType(type) ?? Binary(Convert.FromHexString);
 
     /// <param name="definition">As the catalog has it: <c>((0))</c>, <c>(N'new')</c>.</param>
     /// <returns>The default in the form of a value; null if it is no number and no text.</returns>
-    public static string? DefaultOf(string? definition, ServerType type)
+    public static string? ParseDefault(string? definition, ServerType type)
     {
         if (type.Name.EndsWith("binary", StringComparison.Ordinal))
         {
@@ -38,7 +38,7 @@ internal sealed partial class ColumnTypes(SqlServerSettings settings) : CommonTy
         return match.Success ? match.Groups["value"].Value.Replace("''", "'", StringComparison.Ordinal) : null;
     }
 
-    private ColumnType? Find(ServerType type) => type.Name switch
+    private ColumnType? FindKnownType(ServerType type) => type.Name switch
     {
         "bit" => new ColumnType(Schema.Boolean, text => int.Parse(text, CultureInfo.InvariantCulture) != 0, false),
         "tinyint" or "smallint" => new ColumnType(Schema.Int16, text => short.Parse(text, CultureInfo.InvariantCulture), (short)0),

@@ -27,7 +27,7 @@ internal sealed class TableShape
         _withNulls = new(() => CreateTable(captured.Select(MakeOptionalUnlessKey)));
 
         CapturedColumn ToCapturedColumn(Column column, int index) =>
-            new(column.Name, index, _types.Of(column.Type), column.IsOptional, column.Default);
+            new(column.Name, index, _types.ResolveType(column.Type), column.IsOptional, column.Default);
 
         CapturedColumn MakeOptionalUnlessKey(CapturedColumn column) =>
             keys.Contains(column.Name) ? column : column with { IsOptional = true };
@@ -45,15 +45,15 @@ internal sealed class TableShape
     public IReadOnlyList<Column> Key { get; }
 
     /// <summary>The query for all rows of the table itself, which has the alias <c>c</c>.</summary>
-    public string SelectFrom(SourceTable table) =>
-        $"SELECT {string.Join(", ", Select().DefaultIfEmpty("NULL"))} FROM {Session.Quote(table.Schema)}.{Session.Quote(table.Name)} AS c";
+    public string BuildSelectQuery(SourceTable table) =>
+        $"SELECT {string.Join(", ", GetSelectExpressions().DefaultIfEmpty("NULL"))} FROM {Session.Quote(table.Schema)}.{Session.Quote(table.Name)} AS c";
 
     /// <summary>The expressions for all columns, of a table with the alias <c>c</c>.</summary>
-    public IEnumerable<string> Select() =>
-        Columns.Select(column => column.IsDropped ? "NULL" : _types.Select($"c.{Session.Quote(column.Name)}", column.Type));
+    public IEnumerable<string> GetSelectExpressions() =>
+        Columns.Select(column => column.IsDropped ? "NULL" : _types.BuildSelectExpression($"c.{Session.Quote(column.Name)}", column.Type));
 
     /// <summary>The schemas for these rows. A column that is NOT NULL today may be null in an older change, whose fields are then optional.</summary>
-    public CapturedTable For(string?[] row, string?[]? old = null)
+    public CapturedTable GetTableFor(string?[] row, string?[]? old = null)
     {
         for (var i = 0; i < Columns.Count; i++)
         {

@@ -11,7 +11,7 @@ internal sealed class ReceivedMessages
     private const int MaxMessages = 50_000;
     private const long MaxBytes = 32 << 20;
 
-    private static readonly TimeSpan CheckAgain = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan FullBufferPollInterval = TimeSpan.FromMilliseconds(10);
 
     private readonly Channel<Received> _messages = Channel.CreateBounded<Received>(new BoundedChannelOptions(MaxMessages) { SingleReader = true });
     private long _bytes;
@@ -20,7 +20,7 @@ internal sealed class ReceivedMessages
     {
         while (Interlocked.Read(ref _bytes) > MaxBytes)
         {
-            await Task.Delay(CheckAgain, cancellation);
+            await Task.Delay(FullBufferPollInterval, cancellation);
         }
 
         Interlocked.Add(ref _bytes, message.Bytes.Length);

@@ -23,7 +23,7 @@ internal sealed partial class SyslogListener : IAsyncDisposable
 
     private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly CancellationTokenSource _ending = new();
+    private readonly CancellationTokenSource _stopping = new();
     private readonly ConcurrentDictionary<Task, Socket> _connections = [];
     private readonly ReceivedMessages _messages;
     private readonly SslServerAuthenticationOptions? _tls;
@@ -64,8 +64,8 @@ internal sealed partial class SyslogListener : IAsyncDisposable
             throw new ConnectException($"The connector cannot listen on {address} ({protocolName}): {e.Message}", e);
         }
 
-        Func<Task> listen = isStream ? AcceptAsync : ReceiveAsync;
-        _listening = SupervisedLoop.Ends(error => _failure = error).Start(listen, _ending.Token);
+        Func<Task> listen = isStream ? AcceptConnectionsAsync : ReceiveDatagramsAsync;
+        _listening = SupervisedLoop.Ends(error => _failure = error).Start(listen, _stopping.Token);
     }
 
     /// <exception cref="SocketException">The listener has ended.</exception>
@@ -105,60 +105,60 @@ internal sealed partial class SyslogListener : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _ending.CancelAsync();
+        await _stopping.CancelAsync();
         _socket.Dispose();
         await _listening;
         await Task.WhenAll(_connections.Keys).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _ending.Dispose();
+        _stopping.Dispose();
     }
 
-    private async Task ReceiveAsync()
+    private async Task ReceiveDatagramsAsync()
     {
         var buffer = new byte[MaxDatagramLength];
         var anyAddress = _socket.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any;
         var anySender = new IPEndPoint(anyAddress, port: 0);
         while (true)
         {
-            var datagram = await _socket.ReceiveFromAsync(buffer, SocketFlags.None, anySender, _ending.Token);
+            var datagram = await _socket.ReceiveFromAsync(buffer, SocketFlags.None, anySender, _stopping.Token);
             await _messages.AddAsync(
-                new Received(buffer[..datagram.ReceivedBytes], NameOf(datagram.RemoteEndPoint), DateTimeOffset.UtcNow), _ending.Token);
+                new Received(buffer[..datagram.ReceivedBytes], FormatAddress(datagram.RemoteEndPoint), DateTimeOffset.UtcNow), _stopping.Token);
         }
     }
 
-    private async Task AcceptAsync()
+    private async Task AcceptConnectionsAsync()
     {
         while (true)
         {
-            var connection = await _socket.AcceptAsync(_ending.Token);
+            var connection = await _socket.AcceptAsync(_stopping.Token);
             if (_connections.Count >= MaxConnections)
             {
-                TooMany(_context.Logger, NameOf(connection.RemoteEndPoint), MaxConnections);
+                TooMany(_context.Logger, FormatAddress(connection.RemoteEndPoint), MaxConnections);
                 _context.ReportDropped(
-                    $"TCP from {NameOf(connection.RemoteEndPoint)}", $"The connection is closed unread, because {MaxConnections} are open.");
+                    $"TCP from {FormatAddress(connection.RemoteEndPoint)}", $"The connection is closed unread, because {MaxConnections} are open.");
                 connection.Dispose();
                 continue;
             }
 
-            var reading = ReadAsync(connection);
+            var reading = ReadConnectionAsync(connection);
             _connections[reading] = connection;
             _ = reading.ContinueWith(done => _connections.TryRemove(done, out _), TaskScheduler.Default);
         }
     }
 
-    private async Task ReadAsync(Socket connection)
+    private async Task ReadConnectionAsync(Socket connection)
     {
         await Task.Yield();
-        var sender = NameOf(connection.RemoteEndPoint);
+        var sender = FormatAddress(connection.RemoteEndPoint);
         var pendingBytes = 0L;
         try
         {
             await using var network = new NetworkStream(connection, ownsSocket: true);
-            await using var stream = _tls is null ? (Stream)network : await SecureAsync(network, _tls);
+            await using var stream = _tls is null ? (Stream)network : await StartTlsAsync(network, _tls);
             var reader = PipeReader.Create(stream);
             var isFirstMessage = true;
             while (true)
             {
-                var read = await reader.ReadAsync(_ending.Token);
+                var read = await reader.ReadAsync(_stopping.Token);
                 var buffer = read.Buffer;
                 while (Framing.TryRead(ref buffer, read.IsCompleted, out var message))
                 {
@@ -172,7 +172,7 @@ internal sealed partial class SyslogListener : IAsyncDisposable
                     isFirstMessage = false;
                     if (!message.IsEmpty)
                     {
-                        await _messages.AddAsync(new Received(message.ToArray(), sender, DateTimeOffset.UtcNow), _ending.Token);
+                        await _messages.AddAsync(new Received(message.ToArray(), sender, DateTimeOffset.UtcNow), _stopping.Token);
                     }
                 }
 
@@ -184,7 +184,7 @@ internal sealed partial class SyslogListener : IAsyncDisposable
                 }
             }
         }
-        catch (Exception e) when (IsConnectionFailure(e) && !_ending.IsCancellationRequested)
+        catch (Exception e) when (IsConnectionFailure(e) && !_stopping.IsCancellationRequested)
         {
             Lost(_context.Logger, sender, e.GetBaseException().Message);
             if (pendingBytes > 0)
@@ -194,10 +194,10 @@ internal sealed partial class SyslogListener : IAsyncDisposable
         }
     }
 
-    private async Task<SslStream> SecureAsync(Stream network, SslServerAuthenticationOptions options)
+    private async Task<SslStream> StartTlsAsync(Stream network, SslServerAuthenticationOptions options)
     {
         var stream = new SslStream(network);
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_ending.Token);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
         timeout.CancelAfter(HandshakeTimeout);
         await stream.AuthenticateAsServerAsync(options, timeout.Token);
         return stream;
@@ -206,7 +206,7 @@ internal sealed partial class SyslogListener : IAsyncDisposable
     private static bool IsConnectionFailure(Exception error) =>
         error is IOException or SocketException or AuthenticationException or OperationCanceledException;
 
-    private static string NameOf(EndPoint? sender)
+    private static string FormatAddress(EndPoint? sender)
     {
         if (sender is not IPEndPoint endpoint)
         {

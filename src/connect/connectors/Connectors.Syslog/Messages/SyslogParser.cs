@@ -14,23 +14,23 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
     private const int LevelsPerFacility = 8;
     private const string Nil = "-";
 
-    private static readonly TimeSpan FastClock = TimeSpan.FromDays(7);
+    private static readonly TimeSpan MaxClockSkew = TimeSpan.FromDays(7);
 
-    private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
+    private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
 
     private static readonly string[] Months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 
     /// <param name="received">Gives the year if the message has none.</param>
     public SyslogMessage Parse(ReadOnlySpan<byte> bytes, DateTimeOffset received)
     {
-        var raw = TextOf(bytes);
+        var raw = DecodeText(bytes);
         if (FindPriority(raw) is not { } priority)
         {
-            return Rfc3164(raw, 0, received, isSyslog: false);
+            return ParseRfc3164(raw, 0, received, isSyslog: false);
         }
 
         var start = raw.IndexOf('>') + 1;
-        var message = TryRfc5424(raw, start) ?? Rfc3164(raw, start, received, isSyslog: true);
+        var message = TryParseRfc5424(raw, start) ?? ParseRfc3164(raw, start, received, isSyslog: true);
         return message with { Facility = priority / LevelsPerFacility, Level = priority % LevelsPerFacility };
     }
 
@@ -47,7 +47,7 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
     }
 
     /// <summary>Decodes UTF-8, or else Latin-1, which most programs without UTF-8 write and in which every byte is a character.</summary>
-    private static string TextOf(ReadOnlySpan<byte> bytes)
+    private static string DecodeText(ReadOnlySpan<byte> bytes)
     {
         if (bytes.StartsWith(Encoding.UTF8.Preamble))
         {
@@ -57,7 +57,7 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
         bytes = bytes.TrimEnd("\r\n\0"u8);
         try
         {
-            return Strict.GetString(bytes);
+            return StrictUtf8.GetString(bytes);
         }
         catch (DecoderFallbackException)
         {
@@ -75,7 +75,7 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
     }
 
     /// <returns>Null where the text has another form.</returns>
-    private SyslogMessage? TryRfc5424(string raw, int start)
+    private SyslogMessage? TryParseRfc5424(string raw, int start)
     {
         if (Header5424().Match(raw, start) is not { Success: true } header)
         {
@@ -83,7 +83,7 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
         }
 
         var time = header.Groups["time"].Value;
-        var date = time == Nil ? null : TimeOf(time);
+        var date = time == Nil ? null : ParseIsoTime(time);
         if (time != Nil && date is null)
         {
             return null;
@@ -116,17 +116,17 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
     }
 
     /// <param name="isSyslog">Whether it has a priority.</param>
-    private SyslogMessage Rfc3164(string raw, int position, DateTimeOffset received, bool isSyslog)
+    private SyslogMessage ParseRfc3164(string raw, int position, DateTimeOffset received, bool isSyslog)
     {
         DateTimeOffset? date = null;
         string? host = null;
-        if (BsdTime().Match(raw, position) is { Success: true } bsd && TimeOf(bsd, received) is { } bsdTime)
+        if (BsdTime().Match(raw, position) is { Success: true } bsd && ParseBsdTime(bsd, received) is { } bsdTime)
         {
             date = bsdTime;
             position = bsd.Index + bsd.Length;
             host = FindGroup(bsd, "origin");
         }
-        else if (IsoTime().Match(raw, position) is { Success: true } iso && TimeOf(iso.Groups["time"].Value) is { } isoTime)
+        else if (IsoTime().Match(raw, position) is { Success: true } iso && ParseIsoTime(iso.Groups["time"].Value) is { } isoTime)
         {
             date = isoTime;
             position = iso.Index + iso.Length;
@@ -164,7 +164,7 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
     private static string? FindGroup(Match match, string name) =>
         match.Groups[name] is { Success: true } group ? group.Value : null;
 
-    private DateTimeOffset? TimeOf(Match bsd, DateTimeOffset received)
+    private DateTimeOffset? ParseBsdTime(Match bsd, DateTimeOffset received)
     {
         var month = Array.IndexOf(Months, bsd.Groups["month"].Value) + 1;
         var day = int.Parse(bsd.Groups["day"].Value, CultureInfo.InvariantCulture);
@@ -189,8 +189,8 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
                 continue;
             }
 
-            var time = In(new DateOnly(year, month, day).ToDateTime(clock), zoneName);
-            if (hasYear || time - received < FastClock)
+            var time = ApplyZone(new DateOnly(year, month, day).ToDateTime(clock), zoneName);
+            if (hasYear || time - received < MaxClockSkew)
             {
                 return time;
             }
@@ -200,7 +200,7 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
     }
 
     /// <summary>A time with its date, as RFC 3339 writes it.</summary>
-    private DateTimeOffset? TimeOf(string text)
+    private DateTimeOffset? ParseIsoTime(string text)
     {
         text = text.Replace(',', '.');
         var afterSeconds = text.AsSpan("yyyy-MM-ddTHH:mm:ss".Length);
@@ -210,11 +210,11 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
             return null;
         }
 
-        return hasZone ? time : In(time.DateTime, zoneName: "");
+        return hasZone ? time : ApplyZone(time.DateTime, zoneName: "");
     }
 
     /// <param name="zoneName">The zone in the message. Names such as CET are ambiguous, so the configured zone is used for them.</param>
-    private DateTimeOffset In(DateTime time, string zoneName)
+    private DateTimeOffset ApplyZone(DateTime time, string zoneName)
     {
         if (zoneName is "UTC" or "GMT" or "Z")
         {
