@@ -20,38 +20,38 @@ internal sealed class BootstrapTransport(string server, SecurityOptions security
     /// </summary>
     private static readonly TimeSpan HandshakeTimeout = ResponseTimeout.FromSeconds(10);
 
-    private readonly int _addresses = server.Split(',', StringSplitOptions.RemoveEmptyEntries).Length;
+    private readonly int _addressCount = server.Split(',', StringSplitOptions.RemoveEmptyEntries).Length;
     private readonly TcpTransport _inner = new(security);
     private readonly HashSet<(string Host, int Port)> _unreachable = [];
     private readonly ConcurrentDictionary<(string Host, int Port), TaskCompletionSource> _failures = new();
-    private volatile bool _hasMet;
+    private volatile bool _hasConnected;
 
     public bool RespondsInOrder => _inner.RespondsInOrder;
 
     /// <summary>Completes when a connection to the broker has failed other than by a timeout, which a busy broker may cause.</summary>
-    public Task WhenUnreachable(BrokerDescription broker) => FailureOf(broker.Host, broker.Port).Task;
+    public Task WhenUnreachable(BrokerDescription broker) => GetFailureSignal(broker.Host, broker.Port).Task;
 
     public async Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
     {
-        using var waitNotice = waiting.For($"{host}:{port}");
+        using var waitNotice = waiting.BeginWait($"{host}:{port}");
         var waitTimeout = timeout < HandshakeTimeout ? timeout : HandshakeTimeout;
         try
         {
             var connection = await _inner.ConnectAsync(host, port, clientId, waitTimeout, cancellation).ConfigureAwait(false);
-            _hasMet = true;
+            _hasConnected = true;
             return connection;
         }
-        catch (IOException) when (_hasMet)
+        catch (IOException) when (_hasConnected)
         {
-            FailureOf(host, port).TrySetResult();
+            GetFailureSignal(host, port).TrySetResult();
             throw;
         }
-        catch (Exception e) when (!_hasMet && e is IOException or TimeoutException or InvalidDataException)
+        catch (Exception e) when (!_hasConnected && e is IOException or TimeoutException or InvalidDataException)
         {
             lock (_unreachable)
             {
                 _unreachable.Add((host, port));
-                if (_unreachable.Count >= _addresses)
+                if (_unreachable.Count >= _addressCount)
                 {
                     failed.TrySetResult(DescribeFailure(e, waitTimeout));
                 }
@@ -74,6 +74,6 @@ internal sealed class BootstrapTransport(string server, SecurityOptions security
                 + "or name a broker with --server HOST:PORT.",
     };
 
-    private TaskCompletionSource FailureOf(string host, int port) =>
+    private TaskCompletionSource GetFailureSignal(string host, int port) =>
         _failures.GetOrAdd((host, port), _ => new(TaskCreationOptions.RunContinuationsAsynchronously));
 }

@@ -116,11 +116,11 @@ internal sealed class ClientSettings
     public ClientOptions Client => Defaults with
     {
         ClientId = Find("client.id") ?? Defaults.ClientId,
-        RequestTimeout = Time("request.timeout.ms", Defaults.RequestTimeout),
-        CallTimeout = Time("default.api.timeout.ms", Defaults.CallTimeout),
-        MetadataMaxAge = Time("metadata.max.age.ms", Defaults.MetadataMaxAge),
-        RetryBackoff = Time("retry.backoff.ms", Defaults.RetryBackoff),
-        RetryBackoffMax = Time("retry.backoff.max.ms", Defaults.RetryBackoffMax),
+        RequestTimeout = GetDuration("request.timeout.ms", Defaults.RequestTimeout),
+        CallTimeout = GetDuration("default.api.timeout.ms", Defaults.CallTimeout),
+        MetadataMaxAge = GetDuration("metadata.max.age.ms", Defaults.MetadataMaxAge),
+        RetryBackoff = GetDuration("retry.backoff.ms", Defaults.RetryBackoff),
+        RetryBackoffMax = GetDuration("retry.backoff.max.ms", Defaults.RetryBackoffMax),
         Security = Security,
         Producer = Producer,
     };
@@ -130,18 +130,18 @@ internal sealed class ClientSettings
         get
         {
             var defaults = new ProducerOptions();
-            var acks = Find("acks") == "all" ? AcksAll : (short)Number("acks", defaults.Acks);
+            var acks = Find("acks") == "all" ? AcksAll : (short)GetNumber("acks", defaults.Acks);
             return defaults with
             {
                 Acks = acks,
                 Idempotent = GetBoolean("enable.idempotence", defaultValue: acks == AcksAll),
-                Linger = Time("linger.ms", defaults.Linger),
-                BatchBytes = (int)Number("batch.size", defaults.BatchBytes),
-                MaxRequestBytes = (int)Number("max.request.size", defaults.MaxRequestBytes),
-                BufferBytes = Number("buffer.memory", defaults.BufferBytes),
-                DeliveryTimeout = Time("delivery.timeout.ms", defaults.DeliveryTimeout),
+                Linger = GetDuration("linger.ms", defaults.Linger),
+                BatchBytes = (int)GetNumber("batch.size", defaults.BatchBytes),
+                MaxRequestBytes = (int)GetNumber("max.request.size", defaults.MaxRequestBytes),
+                BufferBytes = GetNumber("buffer.memory", defaults.BufferBytes),
+                DeliveryTimeout = GetDuration("delivery.timeout.ms", defaults.DeliveryTimeout),
                 UnknownPartitionTimeout = TimeSpan.Zero,
-                MaxInFlight = (int)Number("max.in.flight.requests.per.connection", defaults.MaxInFlight),
+                MaxInFlight = (int)GetNumber("max.in.flight.requests.per.connection", defaults.MaxInFlight),
                 Compression = GetCompression(defaults.Compression),
             };
         }
@@ -163,16 +163,16 @@ internal sealed class ClientSettings
                 },
                 ReadCommitted = Find("isolation.level") == "read_committed",
                 AutoCommitInterval = GetAutoCommitInterval(defaults.AutoCommitInterval),
-                SessionTimeout = Time("session.timeout.ms", defaults.SessionTimeout),
-                HeartbeatInterval = Time("heartbeat.interval.ms", defaults.HeartbeatInterval),
-                MaxPollInterval = Time("max.poll.interval.ms", defaults.MaxPollInterval),
+                SessionTimeout = GetDuration("session.timeout.ms", defaults.SessionTimeout),
+                HeartbeatInterval = GetDuration("heartbeat.interval.ms", defaults.HeartbeatInterval),
+                MaxPollInterval = GetDuration("max.poll.interval.ms", defaults.MaxPollInterval),
                 InstanceId = Find("group.instance.id"),
                 Rack = Find("client.rack"),
-                MaxBatchRecords = (int)Number("max.poll.records", defaults.MaxBatchRecords),
-                MinBytes = (int)Number("fetch.min.bytes", defaults.MinBytes),
-                MaxWait = Time("fetch.max.wait.ms", defaults.MaxWait),
-                MaxBytes = (int)Number("fetch.max.bytes", defaults.MaxBytes),
-                MaxPartitionBytes = (int)Number("max.partition.fetch.bytes", defaults.MaxPartitionBytes),
+                MaxBatchRecords = (int)GetNumber("max.poll.records", defaults.MaxBatchRecords),
+                MinBytes = (int)GetNumber("fetch.min.bytes", defaults.MinBytes),
+                MaxWait = GetDuration("fetch.max.wait.ms", defaults.MaxWait),
+                MaxBytes = (int)GetNumber("fetch.max.bytes", defaults.MaxBytes),
+                MaxPartitionBytes = (int)GetNumber("max.partition.fetch.bytes", defaults.MaxPartitionBytes),
             };
         }
     }
@@ -223,7 +223,7 @@ internal sealed class ClientSettings
         {
             try
             {
-                return await logins.TokenAsync(login).ConfigureAwait(false);
+                return await logins.GetTokenAsync(login).ConfigureAwait(false);
             }
             catch (CommandException e)
             {
@@ -237,7 +237,7 @@ internal sealed class ClientSettings
     /// <exception cref="CommandException">An address is invalid.</exception>
     public bool ImpliesTls(string[] brokers)
     {
-        var addresses = brokers.DefaultIfEmpty("").Select(LoginOptions.AddressOf).ToList();
+        var addresses = brokers.DefaultIfEmpty("").Select(LoginOptions.ParseBrokerAddress).ToList();
         var trustStore = Find("ssl.truststore.location") ?? Find("ssl.ca.location");
         return trustStore is not null || addresses.Exists(address => !address.IsLoopback);
     }
@@ -293,7 +293,7 @@ internal sealed class ClientSettings
     private TimeSpan GetAutoCommitInterval(TimeSpan defaultValue)
     {
         var isEnabled = GetBoolean("enable.auto.commit", defaultValue: true);
-        return isEnabled ? Time("auto.commit.interval.ms", defaultValue) : TimeSpan.Zero;
+        return isEnabled ? GetDuration("auto.commit.interval.ms", defaultValue) : TimeSpan.Zero;
     }
 
     private bool GetBoolean(string key, bool defaultValue)
@@ -311,7 +311,7 @@ internal sealed class ClientSettings
         return value;
     }
 
-    private long Number(string key, long defaultValue)
+    private long GetNumber(string key, long defaultValue)
     {
         if (Find(key) is not { } text)
         {
@@ -326,5 +326,5 @@ internal sealed class ClientSettings
         return number;
     }
 
-    private TimeSpan Time(string key, TimeSpan defaultValue) => TimeSpan.FromMilliseconds(Number(key, (long)defaultValue.TotalMilliseconds));
+    private TimeSpan GetDuration(string key, TimeSpan defaultValue) => TimeSpan.FromMilliseconds(GetNumber(key, (long)defaultValue.TotalMilliseconds));
 }

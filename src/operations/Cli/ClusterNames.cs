@@ -9,16 +9,16 @@ internal static class ClusterNames
 {
     private static readonly TimeSpan Timeout = ResponseTimeout.FromSeconds(2);
 
-    public static IEnumerable<string> Topics(CompletionContext context) => Ask(context, async (session, cancellation) =>
+    public static IEnumerable<string> Topics(CompletionContext context) => QueryNames(context, async (session, cancellation) =>
         (await session.Admin.ListTopicsAsync(cancellation: cancellation).ConfigureAwait(false)).Select(topic => topic.Name));
 
-    public static IEnumerable<string> Groups(CompletionContext context) => Ask(context, async (session, cancellation) =>
+    public static IEnumerable<string> Groups(CompletionContext context) => QueryNames(context, async (session, cancellation) =>
         (await session.Admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false)).Select(group => group.Id));
 
-    public static IEnumerable<string> Brokers(CompletionContext context) => Ask(context, async (session, cancellation) =>
+    public static IEnumerable<string> Brokers(CompletionContext context) => QueryNames(context, async (session, cancellation) =>
         (await session.Admin.DescribeClusterAsync(cancellation: cancellation).ConfigureAwait(false)).Brokers.Select(broker => $"{broker.Id}"));
 
-    public static IEnumerable<string> Ask(CompletionContext context, Func<Session, CancellationToken, Task<IEnumerable<string>>> query)
+    public static IEnumerable<string> QueryNames(CompletionContext context, Func<Session, CancellationToken, Task<IEnumerable<string>>> query)
     {
         if (context.ParseResult.CommandResult.Command is not ClusterCommand command)
         {

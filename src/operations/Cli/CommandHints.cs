@@ -10,11 +10,11 @@ internal sealed class CommandHints(IEnumerable<string> names)
     /// <inheritdoc cref="Hints.For"/>
     public string For(IReadOnlyList<string> arguments)
     {
-        var command = Find(arguments[0], arguments.ElementAtOrDefault(1) ?? "");
+        var command = FindIntendedCommand(arguments[0], arguments.ElementAtOrDefault(1) ?? "");
         return command is null ? "" : $" Did you mean '{CommandTree.Program} {command}'?";
     }
 
-    private string? Find(string first, string second)
+    private string? FindIntendedCommand(string first, string second)
     {
         var groups = _subcommands.Select(group => group.Key).ToList();
         // Kafka's tools are named as in kafka-topics.sh.

@@ -67,11 +67,11 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
 
     /// <summary>The list of all commands, for the program's help.</summary>
     public string List =>
-        ListOf(
-            Groups.Where(group => !IsShared(group))
+        FormatCommandList(
+            Groups.Where(group => !HasAddedCommands(group))
                 .Select(group => (group.Name, group.Summary))
-                .Concat(Groups.Where(IsShared).SelectMany(Subcommands))
-                .Concat(Others.Select(Row)));
+                .Concat(Groups.Where(HasAddedCommands).SelectMany(ListSubcommands))
+                .Concat(StandaloneCommands.Select(ToHelpRow)));
 
     /// <summary>Each command with what its <c>--help</c> prints.</summary>
     internal IEnumerable<(string Name, string Help)> Helps
@@ -89,13 +89,13 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
                 .OfType<ClusterCommand>()
                 .Where(command => !command.Hidden)
                 .Select(command => (Name: HelpText.NameOf(command), Help: HelpText.Of(command)));
-            var standaloneHelps = Others.Select(command => (command.Name, Help: HelpOf(command)));
+            var standaloneHelps = StandaloneCommands.Select(command => (command.Name, Help: FormatHelp(command)));
             helps.AddRange(clusterHelps.Concat(standaloneHelps).OrderBy(help => help.Name, StringComparer.Ordinal));
             return helps;
         }
     }
 
-    private ICommand[] Others => field ??= [.. commands, new CompletionCommand(), new ManualCommand(this)];
+    private ICommand[] StandaloneCommands => field ??= [.. commands, new CompletionCommand(), new ManualCommand(this)];
 
     /// <param name="arguments">As the user typed them, the command first.</param>
     /// <returns>The program's exit code.</returns>
@@ -107,26 +107,26 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
         }
         catch (CommandException e)
         {
-            return Fail(terminal, e.Message, e.ExitCode);
+            return ReportFailure(terminal, e.Message, e.ExitCode);
         }
         catch (ClientException e)
         {
             var isUnreachable = e.Code is ErrorCode.NetworkException or ErrorCode.RequestTimedOut or ErrorCode.SaslAuthenticationFailed;
             var exitCode = isUnreachable ? ExitCodes.Unreachable : ExitCodes.Failure;
-            return Fail(terminal, ErrorText.Of(e), exitCode);
+            return ReportFailure(terminal, ErrorText.Of(e), exitCode);
         }
         catch (OperationCanceledException)
         {
-            return Fail(terminal, "Stopped before the work was done.", ExitCodes.Failure);
+            return ReportFailure(terminal, "Stopped before the work was done.", ExitCodes.Failure);
         }
     }
 
     /// <summary>The cluster commands that begin with a word; null if none does.</summary>
     internal static Command? GroupOf(string word) => Array.Find(Groups, group => group.Name == word)?.Create();
 
-    private static string HelpOf(ICommand command) => $"usage: {Program} {command.Name} {command.Help}";
+    private static string FormatHelp(ICommand command) => $"usage: {Program} {command.Name} {command.Help}";
 
-    private static int Fail(Terminal terminal, string message, int exitCode)
+    private static int ReportFailure(Terminal terminal, string message, int exitCode)
     {
         foreach (var line in message.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
         {
@@ -136,18 +136,18 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
         return exitCode;
     }
 
-    private static int Print(Terminal terminal, string text)
+    private static int PrintAndSucceed(Terminal terminal, string text)
     {
         terminal.Output.WriteLine(text);
         return ExitCodes.Success;
     }
 
-    private static (string Name, string Summary) Row(ICommand command) => (command.Name, command.Summary);
+    private static (string Name, string Summary) ToHelpRow(ICommand command) => (command.Name, command.Summary);
 
-    private static IEnumerable<(string Name, string Summary)> Subcommands(CommandGroup group) =>
+    private static IEnumerable<(string Name, string Summary)> ListSubcommands(CommandGroup group) =>
         group.Create().Subcommands.Where(command => !command.Hidden).Select(command => ($"{group.Name} {command.Name}", command.Description ?? ""));
 
-    private static string ListOf(IEnumerable<(string Name, string Summary)> commands)
+    private static string FormatCommandList(IEnumerable<(string Name, string Summary)> commands)
     {
         var all = commands.ToList();
         var width = all.Max(command => command.Name.Length);
@@ -163,11 +163,11 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
         var first = arguments[0];
         if (first == Complete)
         {
-            return Print(terminal, CompletionsOf(arguments.ElementAtOrDefault(1) ?? ""));
+            return PrintAndSucceed(terminal, ListCompletions(arguments.ElementAtOrDefault(1) ?? ""));
         }
 
         var wantsHelp = arguments.TakeWhile(argument => argument != "--").Any(argument => argument is "--help" or "-h");
-        foreach (var standalone in Others)
+        foreach (var standalone in StandaloneCommands)
         {
             var nameWords = standalone.Name.Split(' ');
             if (!nameWords.SequenceEqual(arguments.Take(nameWords.Length)))
@@ -177,17 +177,17 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
 
             if (wantsHelp)
             {
-                return Print(terminal, HelpOf(standalone));
+                return PrintAndSucceed(terminal, FormatHelp(standalone));
             }
 
             return await standalone.RunAsync([.. arguments.Skip(nameWords.Length)], terminal).ConfigureAwait(false);
         }
 
         var group = Array.Find(Groups, group => group.Name == first);
-        var addedSubcommands = Others.Where(command => command.Name.Split(' ')[0] == first).ToList();
+        var addedSubcommands = StandaloneCommands.Where(command => command.Name.Split(' ')[0] == first).ToList();
         if (group is null && addedSubcommands.Count == 0)
         {
-            throw new CommandException($"Unknown command '{first}'.{HintFor(arguments)} Try: {Program} --help");
+            throw new CommandException($"Unknown command '{first}'.{SuggestCommand(arguments)} Try: {Program} --help");
         }
 
         var parsed = group?.Create().Parse(arguments, Parsing);
@@ -195,7 +195,7 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
         {
             if (wantsHelp)
             {
-                return Print(terminal, HelpText.Of(command));
+                return PrintAndSucceed(terminal, HelpText.Of(command));
             }
 
             return await RunClusterCommandAsync(command, parsed, terminal).ConfigureAwait(false);
@@ -203,9 +203,9 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
 
         if (wantsHelp)
         {
-            var subcommands = group is null ? [] : Subcommands(group);
-            var list = ListOf(subcommands.Concat(addedSubcommands.Select(Row)));
-            return Print(terminal, $"usage: {Program} {first} COMMAND{Environment.NewLine}{Environment.NewLine}{list}");
+            var subcommands = group is null ? [] : ListSubcommands(group);
+            var list = FormatCommandList(subcommands.Concat(addedSubcommands.Select(ToHelpRow)));
+            return PrintAndSucceed(terminal, $"usage: {Program} {first} COMMAND{Environment.NewLine}{Environment.NewLine}{list}");
         }
 
         if (arguments.Count == 1)
@@ -213,7 +213,7 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
             throw new CommandException($"A command is missing behind '{first}'. Try: {Program} {first} --help");
         }
 
-        throw new CommandException($"'{first} {arguments[1]}' is no command.{HintFor(arguments)} Try: {Program} {first} --help");
+        throw new CommandException($"'{first} {arguments[1]}' is no command.{SuggestCommand(arguments)} Try: {Program} {first} --help");
     }
 
     private static async Task<int> RunClusterCommandAsync(ClusterCommand command, ParseResult parsed, Terminal terminal)
@@ -233,19 +233,19 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
         throw new CommandException(await session.Unreachable.ConfigureAwait(false), ExitCodes.Unreachable);
     }
 
-    private string HintFor(IReadOnlyList<string> arguments) => new CommandHints(Helps.Select(command => command.Name).Append("help")).For(arguments);
+    private string SuggestCommand(IReadOnlyList<string> arguments) => new CommandHints(Helps.Select(command => command.Name).Append("help")).For(arguments);
 
-    private string CompletionsOf(string line)
+    private string ListCompletions(string line)
     {
         var firstWords = Groups.Select(group => new Suggestion(group.Name, group.Summary))
-            .Concat(Others.Select(other => new Suggestion(other.Name.Split(' ')[0], other.Summary)))
+            .Concat(StandaloneCommands.Select(other => new Suggestion(other.Name.Split(' ')[0], other.Summary)))
             .ToList();
         if (start is not null)
         {
             firstWords.Add(new Suggestion(start.Name, start.Summary));
         }
 
-        var completer = new Completer(GroupOf, firstWords, Others, start);
+        var completer = new Completer(GroupOf, firstWords, StandaloneCommands, start);
         return string.Join('\n', completer.Complete(line).Select(FormatSuggestion));
     }
 
@@ -253,7 +253,7 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
         suggestion.Meaning.Length > 0 ? $"{suggestion.Text}\t{suggestion.Meaning}" : suggestion.Text;
 
     /// <summary>Whether the program adds commands to this group.</summary>
-    private bool IsShared(CommandGroup group) => Others.Any(command => command.Name.Split(' ')[0] == group.Name);
+    private bool HasAddedCommands(CommandGroup group) => StandaloneCommands.Any(command => command.Name.Split(' ')[0] == group.Name);
 
     /// <param name="Name">The first word of its commands.</param>
     private sealed record CommandGroup(string Name, string Summary, Func<Command> Create);

@@ -13,7 +13,7 @@ internal static class ErrorText
             return ExplainMessageTooLarge(error.Message);
         }
 
-        if (Words(error.Code) is not { } explanation)
+        if (ExplainErrorCode(error.Code) is not { } explanation)
         {
             return error.Message;
         }
@@ -54,7 +54,7 @@ internal static class ErrorText
     }
 
     /// <summary>An explanation of an error code; null if the code's name is clear enough.</summary>
-    private static string? Words(ErrorCode code) => code switch
+    private static string? ExplainErrorCode(ErrorCode code) => code switch
     {
         ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId => "there is none. 'milena topic list' shows what there is",
         ErrorCode.GroupIdNotFound => "there is none. 'milena group list' shows what there is",

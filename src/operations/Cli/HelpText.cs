@@ -11,10 +11,10 @@ internal static partial class HelpText
 
     public static string Of(ClusterCommand command)
     {
-        var arguments = string.Concat(command.Arguments.Select(argument => $" {UsageOf(argument)}"));
+        var arguments = string.Concat(command.Arguments.Select(argument => $" {FormatUsage(argument)}"));
         var ownOptions = command.Options.Where(option => !option.Hidden && !command.Shared.All.Contains(option)).ToList();
         var rows = command.Arguments.Where(argument => argument.Description is not null).Select(argument => (argument.Name, argument.Description))
-            .Concat(ownOptions.Select(Row)).Concat(command.Shared.All.Select(Row)).ToList();
+            .Concat(ownOptions.Select(ToHelpRow)).Concat(command.Shared.All.Select(ToHelpRow)).ToList();
         var width = rows.Max(row => row.Name.Length);
         var notes = command.Notes is null ? "" : $" {command.Notes}";
         var service = command.Shared.Service;
@@ -44,13 +44,13 @@ internal static partial class HelpText
         var hasDoubleDash = parsed.Tokens.Any(token => token.Type == TokenType.DoubleDash);
         if (!hasDoubleDash && words.FirstOrDefault(word => word.Value is ['-', _, ..]) is { } unknownOption)
         {
-            return OfUnknownOption(unknownOption.Value.Split('=')[0], parsed.CommandResult.Command);
+            return DescribeUnknownOption(unknownOption.Value.Split('=')[0], parsed.CommandResult.Command);
         }
 
         return parsed.Errors is [var error, ..] ? DescribeParseError(error) : null;
     }
 
-    private static string OfUnknownOption(string name, Command command)
+    private static string DescribeUnknownOption(string name, Command command)
     {
         // Kafka's tools have --topic and --group where these commands take the name alone.
         if (command.Arguments.FirstOrDefault(argument => $"--{argument.Name}".Equals(name, StringComparison.OrdinalIgnoreCase)) is { } positional)
@@ -72,7 +72,7 @@ internal static partial class HelpText
         _ => error.Message.ReplaceLineEndings(" ").Replace("\t", "", StringComparison.Ordinal),
     };
 
-    private static (string Name, string? Description) Row(Option option)
+    private static (string Name, string? Description) ToHelpRow(Option option)
     {
         var shortAliases = option.Aliases.Where(alias => alias.Length == 2);
         var names = string.Join(", ", shortAliases.Append(option.Name));
@@ -80,7 +80,7 @@ internal static partial class HelpText
         return (usage, option.Description);
     }
 
-    private static string UsageOf(Argument argument)
+    private static string FormatUsage(Argument argument)
     {
         var name = argument.Arity.MaximumNumberOfValues > 1 ? $"{argument.Name}..." : argument.Name;
         return argument.Arity.MinimumNumberOfValues == 0 ? $"[{name}]" : name;

@@ -22,7 +22,7 @@ internal static class Options
         new("--set") { HelpName = "KEY=VALUE", Description = description, DefaultValueFactory = _ => [] };
 
     /// <exception cref="CommandException">One has no equals sign.</exception>
-    public static Dictionary<string, string> Assignments(IEnumerable<string> texts)
+    public static Dictionary<string, string> ParseAssignments(IEnumerable<string> texts)
     {
         var settings = new Dictionary<string, string>();
         foreach (var text in texts)
@@ -44,21 +44,21 @@ internal static class Options
     public static void OneOf(this Option option, params string[] choices)
     {
         option.CompletionSources.Add(choices);
-        option.Validators.Add(result => Reject(result, option.Name, choices, value => !choices.Contains(value)));
+        option.Validators.Add(result => RejectInvalidValue(result, option.Name, choices, value => !choices.Contains(value)));
     }
 
     /// <inheritdoc cref="OneOf(Option, string[])"/>
     public static void OneOf(this Argument argument, params string[] choices)
     {
         argument.CompletionSources.Add(choices);
-        argument.Validators.Add(result => Reject(result, argument.Name, choices, value => !choices.Contains(value)));
+        argument.Validators.Add(result => RejectInvalidValue(result, argument.Name, choices, value => !choices.Contains(value)));
     }
 
     /// <summary>Completes these values, and refuses a near miss of one. Case does not count, and a server may know more values.</summary>
     public static void UsuallyOneOf(this Option option, params string[] choices)
     {
         option.CompletionSources.Add(choices);
-        option.Validators.Add(result => Reject(
+        option.Validators.Add(result => RejectInvalidValue(
             result, option.Name, choices,
             value => !choices.Contains(value, StringComparer.OrdinalIgnoreCase) && Spelling.Nearest(value, choices) is not null));
     }
@@ -77,7 +77,7 @@ internal static class Options
         return option;
     }
 
-    private static void Reject(SymbolResult result, string name, string[] choices, Func<string, bool> isInvalid)
+    private static void RejectInvalidValue(SymbolResult result, string name, string[] choices, Func<string, bool> isInvalid)
     {
         if (result.Tokens.Select(token => token.Value).FirstOrDefault(isInvalid) is { } value)
         {

@@ -7,11 +7,11 @@ internal sealed class Progress(Terminal terminal, string what, long total) : IDi
 {
     private const int Width = 30;
 
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan RedrawInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly long _startedAt = Stopwatch.GetTimestamp();
-    private long _drawn;
-    private int _length;
+    private long _lastDrawnAt;
+    private int _lineLength;
 
     /// <param name="done">The work done, in the unit of the total.</param>
     public void Report(long done)
@@ -21,27 +21,27 @@ internal sealed class Progress(Terminal terminal, string what, long total) : IDi
             return;
         }
 
-        var wasDrawnRecently = _drawn != 0 && Stopwatch.GetElapsedTime(_drawn) < Pause;
+        var wasDrawnRecently = _lastDrawnAt != 0 && Stopwatch.GetElapsedTime(_lastDrawnAt) < RedrawInterval;
         if (wasDrawnRecently && done < total)
         {
             return;
         }
 
-        _drawn = Stopwatch.GetTimestamp();
+        _lastDrawnAt = Stopwatch.GetTimestamp();
         var share = total > 0 ? Math.Clamp((double)done / total, 0, 1) : 1;
         var filled = (int)(share * Width);
         var bar = new string('#', filled) + new string('.', Width - filled);
         var timeLeft = EstimateTimeLeft(share);
         var estimate = timeLeft > TimeSpan.Zero ? $"  {timeLeft:g} left" : "";
-        Draw($"{what}  [{bar}] {share:P0}{estimate}");
+        OverwriteLine($"{what}  [{bar}] {share:P0}{estimate}");
     }
 
     /// <summary>Takes the bar away, so that results begin on a clean line.</summary>
     public void Dispose()
     {
-        if (_length > 0)
+        if (_lineLength > 0)
         {
-            Draw("");
+            OverwriteLine("");
             terminal.Errors.Write('\r');
         }
     }
@@ -57,9 +57,9 @@ internal sealed class Progress(Terminal terminal, string what, long total) : IDi
         return TimeSpan.FromSeconds(Math.Ceiling(elapsedSeconds * (1 - shareDone) / shareDone));
     }
 
-    private void Draw(string line)
+    private void OverwriteLine(string line)
     {
-        terminal.Errors.Write($"\r{line.PadRight(_length)}");
-        _length = line.Length;
+        terminal.Errors.Write($"\r{line.PadRight(_lineLength)}");
+        _lineLength = line.Length;
     }
 }

@@ -19,7 +19,7 @@ internal sealed class Session : IAsyncDisposable
     private readonly Lazy<ServiceClient> _http;
     private readonly SharedOptions _shared;
     private readonly TaskCompletionSource<string> _unreachable = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private BootstrapTransport? _contact;
+    private BootstrapTransport? _transport;
 
     public Session(ParseResult parsed, SharedOptions shared, Terminal terminal)
     {
@@ -28,7 +28,7 @@ internal sealed class Session : IAsyncDisposable
         Terminal = terminal;
         Output = new Output(terminal.Output, isJson: Get(shared.Output) == "json");
         _settings = new(ReadSettings);
-        _client = new(Connect);
+        _client = new(ConnectToBrokers);
         _http = new(CreateServiceClient);
     }
 
@@ -49,7 +49,7 @@ internal sealed class Session : IAsyncDisposable
     public AdminClient Admin => Client.Admin;
 
     /// <summary>The source of every state that a command shows of brokers, log directories and topics.</summary>
-    public HealthReader Health => new(Admin, _contact is null ? null : _contact.WhenUnreachable);
+    public HealthReader Health => new(Admin, _transport is null ? null : _transport.WhenUnreachable);
 
     /// <summary>The service that the command asks, where it is not the brokers.</summary>
     public ServiceClient Http => _http.Value;
@@ -60,7 +60,7 @@ internal sealed class Session : IAsyncDisposable
     public Task<string> Unreachable => _unreachable.Task;
 
     /// <summary>The brokers that the user has named.</summary>
-    public string Server => Get(_shared.Server) ?? DefaultServerOf(Settings);
+    public string Server => Get(_shared.Server) ?? GetDefaultServer(Settings);
 
     /// <summary>Cancelled when the user presses Ctrl+C. Read-only commands need not use it: the signal then just ends the process.</summary>
     public CancellationToken Stopped
@@ -69,8 +69,8 @@ internal sealed class Session : IAsyncDisposable
         {
             if (_signals.Count == 0)
             {
-                _signals.Add(PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop));
-                _signals.Add(PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop));
+                _signals.Add(PosixSignalRegistration.Create(PosixSignal.SIGINT, HandleStopSignal));
+                _signals.Add(PosixSignalRegistration.Create(PosixSignal.SIGTERM, HandleStopSignal));
             }
 
             return _stop.Token;
@@ -130,7 +130,7 @@ internal sealed class Session : IAsyncDisposable
         return ValueTask.CompletedTask;
     }
 
-    private static string DefaultServerOf(ClientSettings settings)
+    private static string GetDefaultServer(ClientSettings settings)
     {
         if (settings.Servers is { } servers)
         {
@@ -149,7 +149,7 @@ internal sealed class Session : IAsyncDisposable
             return settings;
         }
 
-        var server = Get(_shared.Server) ?? DefaultServerOf(settings);
+        var server = Get(_shared.Server) ?? GetDefaultServer(settings);
         return settings.WithLogin(LoginStore.OfUser, server);
     }
 
@@ -159,13 +159,13 @@ internal sealed class Session : IAsyncDisposable
         return new ServiceClient(service, Get(_shared.Url), Terminal, Settings);
     }
 
-    private void Stop(PosixSignalContext signal)
+    private void HandleStopSignal(PosixSignalContext signal)
     {
         signal.Cancel = true;
         _stop.Cancel();
     }
 
-    private MilenaClient Connect()
+    private MilenaClient ConnectToBrokers()
     {
         try
         {
@@ -175,8 +175,8 @@ internal sealed class Session : IAsyncDisposable
             }
 
             // Pass the transport explicitly. Letting the client choose would load Akka, which takes longer than most commands.
-            _contact = new BootstrapTransport(Server, Settings.Security, _unreachable, new WaitIndicator(Terminal));
-            return MilenaClient.Connect(_contact, Server, Settings.Client);
+            _transport = new BootstrapTransport(Server, Settings.Security, _unreachable, new WaitIndicator(Terminal));
+            return MilenaClient.Connect(_transport, Server, Settings.Client);
         }
         catch (FormatException e)
         {

@@ -16,15 +16,15 @@ internal static class UserFiles
     /// <param name="tell">Receives a line about the guess.</param>
     /// <exception cref="CommandException">The file cannot be read.</exception>
     public static string ReadText(string file, Comments comments, Action<string> tell) =>
-        Read(file, bytes => TextFile.Decode(bytes, comments, About(file, tell)));
+        Read(file, bytes => TextFile.Decode(bytes, comments, PrefixWithFileName(file, tell)));
 
     /// <summary>Reads a <c>.properties</c> file that may have passwords. Of a key that stands twice, the last value counts.</summary>
     /// <inheritdoc cref="ReadText"/>
     /// <param name="known">Other keys get a warning; null if the caller checks them.</param>
     public static Dictionary<string, string> ReadSettings(string file, Action<string> tell, KnownKeys? known = null)
     {
-        var warn = About(file, tell);
-        var settings = Read(file, bytes => SettingsOf(TextFile.DecodeSecrets(bytes, Comments.Properties, warn)));
+        var warn = PrefixWithFileName(file, tell);
+        var settings = Read(file, bytes => ParseProperties(TextFile.DecodeSecrets(bytes, Comments.Properties, warn)));
         if (known is not null)
         {
             foreach (var warning in known.Check(settings.Keys))
@@ -37,7 +37,7 @@ internal static class UserFiles
     }
 
     /// <exception cref="FormatException">An escape is invalid.</exception>
-    public static Dictionary<string, string> SettingsOf(string properties) =>
+    public static Dictionary<string, string> ParseProperties(string properties) =>
         JavaProperties.Parse(properties).GroupBy(pair => pair.Key).ToDictionary(key => key.Key, key => key.Last().Value);
 
     /// <exception cref="CommandException">The file cannot be read, or <paramref name="parse"/> refuses it.</exception>
@@ -53,7 +53,7 @@ internal static class UserFiles
         }
     }
 
-    public static Action<string> About(string file, Action<string> tell) => notice => tell($"milena: {file}: {notice}");
+    public static Action<string> PrefixWithFileName(string file, Action<string> tell) => notice => tell($"milena: {file}: {notice}");
 
     /// <summary>Opens standard input. The stream can seek if a shell on Unix has redirected a file to it.</summary>
     public static Stream OpenInput()

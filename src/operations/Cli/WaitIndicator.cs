@@ -3,12 +3,12 @@ namespace Milena.Cli;
 /// <summary>Shows on the screen which server a command waits for, after a short silence.</summary>
 internal sealed class WaitIndicator(Terminal terminal)
 {
-    private static readonly TimeSpan Silence = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan NoticeDelay = TimeSpan.FromSeconds(2);
 
     /// <param name="server">The server that is called. Dispose the result to end the wait.</param>
-    public IDisposable For(string server)
+    public IDisposable BeginWait(string server)
     {
-        var dueTime = terminal.HasScreen ? Silence : Timeout.InfiniteTimeSpan;
+        var dueTime = terminal.HasScreen ? NoticeDelay : Timeout.InfiniteTimeSpan;
         return new Timer(_ => PrintNotice(server), state: null, dueTime, period: Timeout.InfiniteTimeSpan);
     }
 

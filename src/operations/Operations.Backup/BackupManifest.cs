@@ -65,7 +65,7 @@ public sealed record BackupManifest(
             }
 
             var text = file.RootElement.GetProperty("backup").GetRawText();
-            var hasValidChecksum = file.RootElement.GetProperty("sha256").GetString() == HashOf(text);
+            var hasValidChecksum = file.RootElement.GetProperty("sha256").GetString() == ComputeSha256(text);
             var manifest = hasValidChecksum ? JsonSerializer.Deserialize<BackupManifest>(text, Json) : null;
             // Names become paths, and must not lead out of the folder.
             if (manifest is null || !manifest.Topics.All(topic => TopicNames.IsValid(topic.Name)))
@@ -88,10 +88,10 @@ public sealed record BackupManifest(
         var files = Topics.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.Files);
         var format = files.Any(file => file.HasHashedFolder) ? FormatWithHashedFolders : FirstFormat;
         return store.ReplaceManifestAsync(
-            Encoding.UTF8.GetBytes($$"""{"format":{{format}},"sha256":"{{HashOf(text)}}","backup":{{text}}}{{"\n"}}"""), cancellation);
+            Encoding.UTF8.GetBytes($$"""{"format":{{format}},"sha256":"{{ComputeSha256(text)}}","backup":{{text}}}{{"\n"}}"""), cancellation);
     }
 
-    private static string HashOf(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
+    private static string ComputeSha256(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
 }
 
 /// <param name="Time">The start of the last run that read this topic.</param>

@@ -9,13 +9,13 @@ internal sealed class BucketReader(Bucket bucket, string name, long length) : St
     private const int PieceBytes = 4 << 20;
 
     /// <summary>Attempts for a piece whose response breaks off. The bucket client retries only until a response begins.</summary>
-    private const int Attempts = 5;
+    private const int MaxAttempts = 5;
 
     /// <summary>One byte larger than a small object, so that the first response already shows the end.</summary>
     private readonly byte[] _piece = new byte[Math.Min(length + 1, PieceBytes)];
     private long _position;
-    private int _read;
-    private int _filled;
+    private int _piecePosition;
+    private int _pieceLength;
     private bool _isAtEnd;
 
     public override bool CanRead => true;
@@ -30,17 +30,17 @@ internal sealed class BucketReader(Bucket bucket, string name, long length) : St
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        if (_read == _filled && !_isAtEnd)
+        if (_piecePosition == _pieceLength && !_isAtEnd)
         {
-            _filled = await ReadPieceAsync(cancellationToken).ConfigureAwait(false);
-            _read = 0;
-            _position += _filled;
-            _isAtEnd = _filled < _piece.Length;
+            _pieceLength = await ReadPieceAsync(cancellationToken).ConfigureAwait(false);
+            _piecePosition = 0;
+            _position += _pieceLength;
+            _isAtEnd = _pieceLength < _piece.Length;
         }
 
-        var count = Math.Min(buffer.Length, _filled - _read);
-        _piece.AsMemory(_read, count).CopyTo(buffer);
-        _read += count;
+        var count = Math.Min(buffer.Length, _pieceLength - _piecePosition);
+        _piece.AsMemory(_piecePosition, count).CopyTo(buffer);
+        _piecePosition += count;
         return count;
     }
 
@@ -66,7 +66,7 @@ internal sealed class BucketReader(Bucket bucket, string name, long length) : St
             {
                 return await bucket.ReadAsync(name, _position, _piece, cancellation).ConfigureAwait(false);
             }
-            catch (IOException e) when (attempt < Attempts && e.InnerException is IOException or HttpRequestException)
+            catch (IOException e) when (attempt < MaxAttempts && e.InnerException is IOException or HttpRequestException)
             {
                 await Task.Delay(TimeSpan.FromSeconds(attempt), cancellation).ConfigureAwait(false);
             }

@@ -12,7 +12,7 @@ namespace Milena.Operations.Backup;
 public sealed partial class BucketStore(Bucket bucket, string name) : IBackupStore
 {
     private readonly string _name = name.TrimEnd('/');
-    private readonly int _run = Random.Shared.Next(1, 1 << 30);
+    private readonly int _runId = Random.Shared.Next(1, 1 << 30);
     private ObjectText? _manifest;
 
     public string Name => _name;
@@ -21,7 +21,7 @@ public sealed partial class BucketStore(Bucket bucket, string name) : IBackupSto
 
     public IDisposable Enter() => new Unlocked();
 
-    public int NumberOf(int copies) => _run;
+    public int NumberOf(int copies) => _runId;
 
     public async Task<byte[]?> FindManifestAsync(CancellationToken cancellation)
     {

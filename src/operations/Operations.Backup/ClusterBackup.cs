@@ -18,7 +18,7 @@ namespace Milena.Operations.Backup;
 public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
 {
     /// <summary>The interval between checks that the topic being copied still exists.</summary>
-    private static readonly TimeSpan BetweenChecks = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan DeletionCheckInterval = TimeSpan.FromSeconds(2);
 
     /// <summary>How many partitions are copied at a time: each needs a file, and memory for a batch.</summary>
     private const int PartitionsAtOnce = 16;
@@ -61,7 +61,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         _skippedOffsets = 0;
         var savedTopics = (previous?.Topics ?? []).ToDictionary(topic => topic.Name);
         var rejected = new Dictionary<string, string>();
-        var ranges = await PlanAsync(isWanted, savedTopics, missing, rejected, cancellation).ConfigureAwait(false);
+        var ranges = await PlanRangesAsync(isWanted, savedTopics, missing, rejected, cancellation).ConfigureAwait(false);
         var (records, replacedFiles) = await CopyTopicsAsync(ranges, savedTopics, time, missing, progress, cancellation)
             .ConfigureAwait(false);
 
@@ -69,7 +69,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         var leftovers = await store.FindLeftoversAsync(manifest.Files.ToHashSet(), cancellation).ConfigureAwait(false);
         var unusedFiles = replacedFiles.Union(leftovers).ToList();
         await manifest.WriteAsync(store, cancellation).ConfigureAwait(false);
-        var notes = await DeleteAsync(unusedFiles, cancellation).ConfigureAwait(false);
+        var notes = await DeleteUnusedFilesAsync(unusedFiles, cancellation).ConfigureAwait(false);
 
         if (rejected.Count > 0)
         {
@@ -155,15 +155,15 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         List<string> missing,
         CancellationToken cancellation)
     {
-        var rules = await RequestAsync("ACLs", _admin.DescribeAclsAsync(cancellation: cancellation), [], previous?.Rules, missing)
+        var rules = await ReadWithFallbackAsync("ACLs", _admin.DescribeAclsAsync(cancellation: cancellation), [], previous?.Rules, missing)
             .ConfigureAwait(false);
-        var quotas = await RequestAsync(
+        var quotas = await ReadWithFallbackAsync(
             "quotas",
             _admin.DescribeQuotasAsync(cancellation: cancellation),
             new Dictionary<QuotaEntity, IReadOnlyDictionary<string, double>>(),
             previous?.Quotas.ToDictionary(quota => quota.Entity, quota => quota.Limits),
             missing).ConfigureAwait(false);
-        var users = await RequestAsync(
+        var users = await ReadWithFallbackAsync(
             "users",
             _admin.DescribeScramUsersAsync(cancellation),
             new Dictionary<string, IReadOnlyList<ScramCredential>>(),
@@ -189,7 +189,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     }
 
     /// <returns>A note if a file cannot be deleted. That is no failure, because the backup is complete.</returns>
-    private async Task<IReadOnlyList<string>> DeleteAsync(List<string> unused, CancellationToken cancellation)
+    private async Task<IReadOnlyList<string>> DeleteUnusedFilesAsync(List<string> unused, CancellationToken cancellation)
     {
         try
         {
@@ -208,7 +208,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
 
     /// <summary>What is to be copied of each partition, and how far its groups have read.</summary>
     /// <param name="rejected">Receives the topics whose backup cannot be continued, each with the reason.</param>
-    private async Task<List<CopyRange>> PlanAsync(
+    private async Task<List<CopyRange>> PlanRangesAsync(
         Func<string, bool> isWanted,
         Dictionary<string, BackupTopic> savedTopics,
         List<string> missing,
@@ -227,7 +227,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         var settings = await _admin.DescribeConfigsAsync(described.Succeeded.Select(ConfigResource.Topic), cancellation: cancellation)
             .ConfigureAwait(false);
         settings.ThrowIfFailed();
-        var (groups, shareGroups, hiddenGroups) = await GroupOffsetsAsync(savedTopics.Values, missing, cancellation).ConfigureAwait(false);
+        var (groups, shareGroups, hiddenGroups) = await ReadGroupOffsetsAsync(savedTopics.Values, missing, cancellation).ConfigureAwait(false);
         var partitions = described.Values.Values
             .SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Name, partition.Partition)))
             .ToList();
@@ -236,7 +236,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             .ConfigureAwait(false);
         starts.ThrowIfFailed();
         var partitionsByCompaction = partitions.ToLookup(partition => IsCompacted(settings.Values[ConfigResource.Topic(partition.Topic)]));
-        var ends = await FindEndsAsync(partitionsByCompaction, missing, cancellation).ConfigureAwait(false);
+        var ends = await WaitForStableEndOffsetsAsync(partitionsByCompaction, missing, cancellation).ConfigureAwait(false);
         var spellings = names.Union(savedTopics.Keys).ToLookup(name => name, StringComparer.OrdinalIgnoreCase);
         var ranges = new List<CopyRange>();
         var partitionsWithGaps = new List<TopicPartition>();
@@ -256,7 +256,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             var savedPartition = savedTopic?.Partitions.ElementAtOrDefault(partition.Partition);
             var continuedPartition = savedPartition;
             var copyNumber = savedTopic is null ? 0 : GetLastCopyNumber(savedTopic);
-            var isFromStart = savedTopic is not null && MayHaveForgotten(topicSettings, savedTopic.Time);
+            var isFromStart = savedTopic is not null && MayHaveRemovedTombstones(topicSettings, savedTopic.Time);
             if (isFromStart)
             {
                 continuedPartition = null;
@@ -360,13 +360,13 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     /// <remarks>Records that a group wrote before it committed may follow the first record of another producer's open transaction.</remarks>
     /// <param name="partitions">The key is true for the partitions of compacted topics.</param>
     /// <param name="missing">Gets a sentence for each partition in which a transaction stays open.</param>
-    private async Task<Dictionary<TopicPartition, long>> FindEndsAsync(
+    private async Task<Dictionary<TopicPartition, long>> WaitForStableEndOffsetsAsync(
         ILookup<bool, TopicPartition> partitions, List<string> missing, CancellationToken cancellation)
     {
         // Read the end offsets of compacted topics first. Connectors store their positions there, and the backup must have all records that they
         // wrote before a stored position, as for groups.
-        var ends = await RequestEndsAsync(partitions[true], readCommitted: false, cancellation).ConfigureAwait(false);
-        foreach (var (partition, end) in await RequestEndsAsync(partitions[false], readCommitted: false, cancellation).ConfigureAwait(false))
+        var ends = await ListEndOffsetsAsync(partitions[true], readCommitted: false, cancellation).ConfigureAwait(false);
+        foreach (var (partition, end) in await ListEndOffsetsAsync(partitions[false], readCommitted: false, cancellation).ConfigureAwait(false))
         {
             ends[partition] = end;
         }
@@ -375,7 +375,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         var startedAt = Stopwatch.GetTimestamp();
         while (true)
         {
-            var stableOffsets = await RequestEndsAsync(unstablePartitions, readCommitted: true, cancellation).ConfigureAwait(false);
+            var stableOffsets = await ListEndOffsetsAsync(unstablePartitions, readCommitted: true, cancellation).ConfigureAwait(false);
             // Ignore a topic that was deleted during the wait. The copy step reports it.
             unstablePartitions = [.. unstablePartitions.Where(partition => stableOffsets.TryGetValue(partition, out var end) && end < ends[partition])];
             if (unstablePartitions.Count > 0 && Stopwatch.GetElapsedTime(startedAt) < TransactionTimeout)
@@ -396,7 +396,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         }
     }
 
-    private async Task<Dictionary<TopicPartition, long>> RequestEndsAsync(
+    private async Task<Dictionary<TopicPartition, long>> ListEndOffsetsAsync(
         IEnumerable<TopicPartition> partitions, bool readCommitted, CancellationToken cancellation)
     {
         var ends = await _admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => OffsetSpec.Latest), readCommitted, cancellation)
@@ -416,7 +416,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     /// Whether compaction may have removed tombstones that were written since the last run. Copying only the new records would
     /// then miss those deletions.
     /// </summary>
-    private static bool MayHaveForgotten(IReadOnlyDictionary<string, ConfigEntry> settings, DateTimeOffset lastRun)
+    private static bool MayHaveRemovedTombstones(IReadOnlyDictionary<string, ConfigEntry> settings, DateTimeOffset lastRun)
     {
         if (!IsCompacted(settings))
         {
@@ -433,7 +433,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     /// The offsets of consumer groups and of share groups, and the groups of earlier runs whose offsets this user cannot read now. The backup keeps
     /// the old offsets of those.
     /// </returns>
-    private async Task<(GroupOffsets Consumers, GroupOffsets Shares, IReadOnlySet<string> Hidden)> GroupOffsetsAsync(
+    private async Task<(GroupOffsets Consumers, GroupOffsets Shares, IReadOnlySet<string> Hidden)> ReadGroupOffsetsAsync(
         IEnumerable<BackupTopic> savedTopics, List<string> missing, CancellationToken cancellation)
     {
         var groupsByIsShare = (await _admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false))
@@ -472,15 +472,15 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     }
 
     /// <returns>Null where the topic was deleted meanwhile.</returns>
-    /// <inheritdoc cref="CopyAsync"/>
+    /// <inheritdoc cref="CopyRangesAsync"/>
     private async Task<IReadOnlyList<(CopyRange Range, IReadOnlyList<BackupFile> Files)>?> CopyUnlessDeletedAsync(
         CopyRange[] ranges, List<string> missing, Action<long> reportProgress, CancellationToken cancellation)
     {
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var watching = WatchAsync(ranges[0].Topic, reading);
+        var watching = CancelWhenDeletedAsync(ranges[0].Topic, reading);
         try
         {
-            var copied = await CopyAsync(ranges, missing, reportProgress, reading.Token, cancellation).ConfigureAwait(false);
+            var copied = await CopyRangesAsync(ranges, missing, reportProgress, reading.Token, cancellation).ConfigureAwait(false);
             // The topic may have been deleted and created again between two checks of the watcher. The copy then has the new topic's records.
             return await IsReplacedAsync(ranges[0].Topic, cancellation).ConfigureAwait(false) ? null : copied;
         }
@@ -515,14 +515,14 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     /// <summary>
     /// Cancels reading when the topic is deleted. Otherwise the consumer would wait forever, or continue in a new topic of the same name.
     /// </summary>
-    private async Task WatchAsync(TopicDescription topic, CancellationTokenSource reading)
+    private async Task CancelWhenDeletedAsync(TopicDescription topic, CancellationTokenSource reading)
     {
         // A broker that has just started may not know all topics for a moment.
         const int MaxMisses = 2;
         var misses = 0;
         while (misses < MaxMisses)
         {
-            await Task.Delay(BetweenChecks, reading.Token).ConfigureAwait(false);
+            await Task.Delay(DeletionCheckInterval, reading.Token).ConfigureAwait(false);
             var found = await _admin.DescribeTopicsAsync([topic.Name], cancellation: reading.Token).ConfigureAwait(false);
             var current = found.Values.GetValueOrDefault(topic.Name);
             if (current is not null && current.Id != topic.Id)
@@ -541,7 +541,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     /// <param name="missing">Gets a sentence for each range that is deleted before it is read.</param>
     /// <param name="reportProgress">Receives the number of offsets done.</param>
     /// <param name="reading">Cancels only the reading: files that were read to the end are still completed.</param>
-    private async Task<IReadOnlyList<(CopyRange Range, IReadOnlyList<BackupFile> Files)>> CopyAsync(
+    private async Task<IReadOnlyList<(CopyRange Range, IReadOnlyList<BackupFile> Files)>> CopyRangesAsync(
         CopyRange[] ranges, List<string> missing, Action<long> reportProgress, CancellationToken reading, CancellationToken cancellation)
     {
         var topic = ranges[0].Topic.Name;
@@ -607,7 +607,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     /// <summary>Awaits a request that the cluster may not support, or may refuse to this user.</summary>
     /// <param name="empty">The result if the cluster does not support the request.</param>
     /// <param name="previous">The result of the last run, kept if this user is refused; null if there was no earlier run.</param>
-    private static async Task<T> RequestAsync<T>(string what, Task<T> query, T empty, T? previous, List<string> missing)
+    private static async Task<T> ReadWithFallbackAsync<T>(string what, Task<T> query, T empty, T? previous, List<string> missing)
         where T : class
     {
         try

@@ -33,10 +33,10 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
     /// <summary>
     /// Topic settings that could refuse, deliver or change restored records. They are applied after the records are written.
     /// </summary>
-    private static readonly string[] SetLast =
+    private static readonly string[] DeferredSettings =
         [
             TimestampType,
-            LargestBatch,
+            MaxMessageBytes,
             Schedules.PausedSetting,
             "message.timestamp.before.max.ms",
             "message.timestamp.after.max.ms",
@@ -48,19 +48,19 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
     /// <summary>
     /// Lifts the timestamp limits, so that records keep their timestamps. By default a topic refuses those more than an hour ahead.
     /// </summary>
-    private static readonly KeyValuePair<string, string>[] AnyTime =
+    private static readonly KeyValuePair<string, string>[] UnlimitedTimestamps =
         [new("message.timestamp.before.max.ms", $"{long.MaxValue}"), new("message.timestamp.after.max.ms", $"{long.MaxValue}")];
 
     private const string TimestampType = "message.timestamp.type";
-    private const string LargestBatch = "max.message.bytes";
+    private const string MaxMessageBytes = "max.message.bytes";
 
     /// <summary>Partitions are written in parallel, because each often waits for the cluster.</summary>
     private const int PartitionsAtOnce = 8;
 
-    private const int CheckedBytes = 128 << 10;
+    private const int ChecksumBufferBytes = 128 << 10;
 
     /// <summary>A record may be as large as the largest request that brokers take.</summary>
-    private static readonly ProducerOptions Producing =
+    private static readonly ProducerOptions RestoreProducerOptions =
         new() { Compression = CompressionCodec.Zstd, MaxRequestBytes = 96 << 20, BufferBytes = 96 << 20, BatchBytes = 512 << 10 };
 
     private readonly AdminClient _admin = client.Admin;
@@ -87,7 +87,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         var bytesDone = 0L;
         await Parallel.ForEachAsync(files, CreateParallelOptions(cancellation), async (file, stop) =>
         {
-            await CheckAsync(file.Name, file.File, stop).ConfigureAwait(false);
+            await VerifyFileAsync(file.Name, file.File, stop).ConfigureAwait(false);
             ReportProgress(file.File.Bytes);
         }).ConfigureAwait(false);
 
@@ -109,14 +109,14 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
             }
 
             var timestampLimits = await CreateTopicsAsync(plan, cancellation).ConfigureAwait(false);
-            await using var producer = client.CreateProducer(Producing);
+            await using var producer = client.CreateProducer(RestoreProducerOptions);
             var skippedRecords = await WriteRecordsAsync(plan, producer, groups, ReportProgress, cancellation).ConfigureAwait(false);
             records -= skippedRecords;
             await ApplyFinalSettingsAsync(plan, timestampLimits, cancellation).ConfigureAwait(false);
             restoredGroups = await groups.CommitAsync(cancellation).ConfigureAwait(false);
             if (!options.TopicsOnly)
             {
-                await AllowAsync(manifest, notes, cancellation).ConfigureAwait(false);
+                await RestoreAclsAndQuotasAsync(manifest, notes, cancellation).ConfigureAwait(false);
             }
         }
 
@@ -141,7 +141,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         from topic in topics
         from partition in topic.Partitions.Index()
         from file in partition.Item.Files
-        select (NameOf(topic, partition.Index, file), file);
+        select (GetFileName(topic, partition.Index, file), file);
 
     private static ParallelOptions CreateParallelOptions(CancellationToken cancellation) =>
         new() { MaxDegreeOfParallelism = PartitionsAtOnce, CancellationToken = cancellation };
@@ -151,18 +151,18 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         List<BackupTopic> topics, RestoreOptions options, List<string> notes, CancellationToken cancellation)
     {
         var keyTopics = new KeyTopicRestore(client, options, notes);
-        var existing = await FindExistingAsync(topics, options.Append, keyTopics, cancellation).ConfigureAwait(false);
+        var existing = await CheckExistingTopicsAsync(topics, options.Append, keyTopics, cancellation).ConfigureAwait(false);
         var cluster = await _admin.DescribeClusterAsync(cancellation: cancellation).ConfigureAwait(false);
         var brokerCount = cluster.Brokers.Count;
 
         var newTopics = topics.Where(topic => !existing.ContainsKey(topic.Name))
-            .ToDictionary(topic => topic.Name, topic => ToCreate(topic, options.Settings, brokerCount, notes));
+            .ToDictionary(topic => topic.Name, topic => BuildNewTopic(topic, options.Settings, brokerCount, notes));
         var validation = await _admin.CreateTopicsAsync(newTopics.Values, validateOnly: true, cancellation).ConfigureAwait(false);
         validation.ThrowIfFailed();
 
         var existingTopics = topics.Where(topic => existing.ContainsKey(topic.Name));
-        var unfinished = await FindUnfinishedAsync(existingTopics, notes, cancellation).ConfigureAwait(false);
-        var unfinishedTopics = unfinished.ConvertAll(topic => ToCreate(topic, options.Settings, brokerCount, notes));
+        var unfinished = await FindUnfinishedTopicsAsync(existingTopics, notes, cancellation).ConfigureAwait(false);
+        var unfinishedTopics = unfinished.ConvertAll(topic => BuildNewTopic(topic, options.Settings, brokerCount, notes));
         return new RestorePlan(topics, existing, newTopics.Values, unfinishedTopics, keyTopics, brokerCount);
     }
 
@@ -170,11 +170,11 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
     /// <returns>The timestamp limits among these settings. Kafka before 3.6 does not know them, and gets none.</returns>
     private async Task<KeyValuePair<string, string>[]> CreateTopicsAsync(RestorePlan plan, CancellationToken cancellation)
     {
-        var probeTopics = plan.NewTopics.Select(topic => Receiving(topic, AnyTime, plan.KeyTopics));
+        var probeTopics = plan.NewTopics.Select(topic => WithTemporarySettings(topic, UnlimitedTimestamps, plan.KeyTopics));
         var probe = await _admin.CreateTopicsAsync(probeTopics, validateOnly: true, cancellation).ConfigureAwait(false);
-        var limits = probe.Errors.Count == 0 ? AnyTime : [];
+        var limits = probe.Errors.Count == 0 ? UnlimitedTimestamps : [];
 
-        var topics = plan.NewTopics.Select(topic => Receiving(topic, limits, plan.KeyTopics));
+        var topics = plan.NewTopics.Select(topic => WithTemporarySettings(topic, limits, plan.KeyTopics));
         var results = await _admin.CreateTopicsAsync(topics, cancellation: cancellation).ConfigureAwait(false);
         results.ThrowIfFailed();
         return limits;
@@ -190,7 +190,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         {
             var (topic, number) = partition;
             var end = plan.ExistingEndOffsets.GetValueOrDefault(topic.Name)?[number].Offset ?? 0;
-            var batches = ReadAsync(topic, number, reportProgress, stop);
+            var batches = ReadBatchesAsync(topic, number, reportProgress, stop);
             if (plan.KeyTopics.KeepsOffsets(topic.Name))
             {
                 var skipped = await plan.KeyTopics.WriteAsync(topic, number, end, batches, groups, stop).ConfigureAwait(false);
@@ -198,7 +198,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
             }
             else
             {
-                await WriteAsync(producer, topic, number, end, batches, groups, stop).ConfigureAwait(false);
+                await ProducePartitionAsync(producer, topic, number, end, batches, groups, stop).ConfigureAwait(false);
             }
         }).ConfigureAwait(false);
         return skippedRecords;
@@ -207,15 +207,15 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
     private async Task ApplyFinalSettingsAsync(RestorePlan plan, KeyValuePair<string, string>[] limits, CancellationToken cancellation)
     {
         var changes = plan.NewTopics.Concat(plan.UnfinishedTopics)
-            .ToDictionary(topic => ConfigResource.Topic(topic.Name), topic => SettingsBehind(topic, limits, plan.KeyTopics));
+            .ToDictionary(topic => ConfigResource.Topic(topic.Name), topic => BuildFinalConfigChanges(topic, limits, plan.KeyTopics));
         var results = await _admin.AlterConfigsAsync(changes, cancellation: cancellation).ConfigureAwait(false);
         results.ThrowIfFailed();
     }
 
-    private async Task CheckAsync(string name, BackupFile expected, CancellationToken cancellation)
+    private async Task VerifyFileAsync(string name, BackupFile expected, CancellationToken cancellation)
     {
         var path = store.PathOf(name);
-        var buffer = ArrayPool<byte>.Shared.Rent(CheckedBytes);
+        var buffer = ArrayPool<byte>.Shared.Rent(ChecksumBufferBytes);
         try
         {
             await using var file = store.OpenRead(name, expected.Bytes);
@@ -253,12 +253,12 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         }
     }
 
-    private static string NameOf(BackupTopic topic, int partition, BackupFile file) => BackupPaths.PathOf(topic.Name, partition, file);
+    private static string GetFileName(BackupTopic topic, int partition, BackupFile file) => BackupPaths.PathOf(topic.Name, partition, file);
 
     /// <summary>The topics that the cluster has already, with the ends of their partitions.</summary>
     /// <param name="keyTopics">Plans each topic, existing or not.</param>
     /// <exception cref="BackupException">One of them cannot take the records of the backup.</exception>
-    private async Task<Dictionary<string, IReadOnlyDictionary<int, FoundOffset>>> FindExistingAsync(
+    private async Task<Dictionary<string, IReadOnlyDictionary<int, FoundOffset>>> CheckExistingTopicsAsync(
         List<BackupTopic> topics, bool append, KeyTopicRestore keyTopics, CancellationToken cancellation)
     {
         var names = (await _admin.ListTopicsAsync(cancellation: cancellation).ConfigureAwait(false)).Select(topic => topic.Name).ToHashSet();
@@ -297,73 +297,73 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         return existing;
     }
 
-    /// <summary>The topics that an interrupted restore has created. They are known by the size limit that <see cref="Receiving"/> sets.</summary>
-    private async Task<List<BackupTopic>> FindUnfinishedAsync(IEnumerable<BackupTopic> existing, List<string> notes, CancellationToken cancellation)
+    /// <summary>The topics that an interrupted restore has created. They are known by the size limit that <see cref="WithTemporarySettings"/> sets.</summary>
+    private async Task<List<BackupTopic>> FindUnfinishedTopicsAsync(IEnumerable<BackupTopic> existing, List<string> notes, CancellationToken cancellation)
     {
         var byResource = existing.ToDictionary(topic => ConfigResource.Topic(topic.Name));
         // A topic that the user may not describe keeps its settings.
-        var described = await _admin.DescribeConfigsAsync(byResource.Keys, [LargestBatch], cancellation: cancellation).ConfigureAwait(false);
+        var described = await _admin.DescribeConfigsAsync(byResource.Keys, [MaxMessageBytes], cancellation: cancellation).ConfigureAwait(false);
         var unfinished = described.Values
-            .Where(topic => topic.Value.GetValueOrDefault(LargestBatch) is { Source: ConfigSource.Topic } limit
-                && limit.Value == $"{Producing.MaxRequestBytes}")
+            .Where(topic => topic.Value.GetValueOrDefault(MaxMessageBytes) is { Source: ConfigSource.Topic } limit
+                && limit.Value == $"{RestoreProducerOptions.MaxRequestBytes}")
             .Select(topic => byResource[topic.Key]).ToList();
         notes.AddRange(unfinished.Select(topic => $"The topic '{topic.Name}' is left from an interrupted restore, and gets its final settings."));
         return unfinished;
     }
 
     /// <summary>The topic with its final settings.</summary>
-    private static NewTopic ToCreate(BackupTopic topic, IReadOnlyDictionary<string, string> overrides, int brokerCount, List<string> notes)
+    private static NewTopic BuildNewTopic(BackupTopic topic, IReadOnlyDictionary<string, string> overrides, int brokerCount, List<string> notes)
     {
         var settings = topic.Settings.Where(setting => !overrides.ContainsKey(setting.Key)).Concat(overrides).ToDictionary();
         var replicas = Math.Min(topic.Replicas, brokerCount);
         if (replicas < topic.Replicas)
         {
             notes.Add($"{topic.Name} has {replicas} in place of {topic.Replicas} replicas, since the cluster has no more brokers.");
-            settings = settings.ToDictionary(setting => setting.Key, setting => ClusterSettings.Attainable(setting.Key, setting.Value, replicas));
+            settings = settings.ToDictionary(setting => setting.Key, setting => ClusterSettings.CapMinInSyncReplicas(setting.Key, setting.Value, replicas));
         }
 
         return new NewTopic(topic.Name, topic.Partitions.Count, replicas) { Configs = settings };
     }
 
     /// <summary>The topic with temporary settings that accept all records of the backup and keep their timestamps.</summary>
-    private static NewTopic Receiving(NewTopic topic, KeyValuePair<string, string>[] limits, KeyTopicRestore keyTopics) =>
+    private static NewTopic WithTemporarySettings(NewTopic topic, KeyValuePair<string, string>[] limits, KeyTopicRestore keyTopics) =>
         topic with
         {
-            Configs = topic.Configs!.Where(setting => !IsSetLast(setting.Key, keyTopics.KeepsOffsets(topic.Name)))
+            Configs = topic.Configs!.Where(setting => !IsDeferredSetting(setting.Key, keyTopics.KeepsOffsets(topic.Name)))
                 .Concat(limits)
-                .Concat(Pausing(topic))
+                .Concat(GetSchedulePauseSetting(topic))
                 .Append(new(TimestampType, "CreateTime"))
-                .Append(new(LargestBatch, $"{Producing.MaxRequestBytes}"))
+                .Append(new(MaxMessageBytes, $"{RestoreProducerOptions.MaxRequestBytes}"))
                 .ToDictionary()
         };
 
     /// <summary>A conditional-only topic rejects producers, but not the requests that restore records with their offsets.</summary>
-    private static bool IsSetLast(string setting, bool keepsOffsets) =>
-        SetLast.Contains(setting) || (setting == KeyIndexes.ConditionalOnlySetting && !keepsOffsets);
+    private static bool IsDeferredSetting(string setting, bool keepsOffsets) =>
+        DeferredSettings.Contains(setting) || (setting == KeyIndexes.ConditionalOnlySetting && !keepsOffsets);
 
     /// <summary>A schedule that was delivered or cancelled must not be delivered before its tombstone is restored.</summary>
     /// <remarks>A paused topic also takes the schedules that its target would reject today.</remarks>
-    private static KeyValuePair<string, string>[] Pausing(NewTopic topic) =>
+    private static KeyValuePair<string, string>[] GetSchedulePauseSetting(NewTopic topic) =>
         topic.Configs!.ContainsKey(Schedules.TargetSetting) ? [new(Schedules.PausedSetting, "true")] : [];
 
-    private static IReadOnlyCollection<ConfigChange> SettingsBehind(NewTopic topic, KeyValuePair<string, string>[] limits, KeyTopicRestore keyTopics)
+    private static IReadOnlyCollection<ConfigChange> BuildFinalConfigChanges(NewTopic topic, KeyValuePair<string, string>[] limits, KeyTopicRestore keyTopics)
     {
-        var changes = topic.Configs!.Where(setting => IsSetLast(setting.Key, keyTopics.KeepsOffsets(topic.Name)))
+        var changes = topic.Configs!.Where(setting => IsDeferredSetting(setting.Key, keyTopics.KeepsOffsets(topic.Name)))
             .Select(setting => ConfigChange.Set(setting.Key, setting.Value))
             .ToList();
-        var temporaryNames = limits.Concat(Pausing(topic)).Select(setting => setting.Key).Concat([TimestampType, LargestBatch]);
+        var temporaryNames = limits.Concat(GetSchedulePauseSetting(topic)).Select(setting => setting.Key).Concat([TimestampType, MaxMessageBytes]);
         var resets = temporaryNames.Where(name => !topic.Configs!.ContainsKey(name)).Select(ConfigChange.Reset);
         return [.. changes, .. resets];
     }
 
     /// <summary>The records of a partition, batch by batch.</summary>
     /// <param name="reportProgress">Gets the size of each file after its last batch.</param>
-    private async IAsyncEnumerable<List<ConsumedRecord<byte[], byte[]>>> ReadAsync(
+    private async IAsyncEnumerable<List<ConsumedRecord<byte[], byte[]>>> ReadBatchesAsync(
         BackupTopic topic, int number, Action<long> reportProgress, [EnumeratorCancellation] CancellationToken cancellation)
     {
         foreach (var file in topic.Partitions[number].Files)
         {
-            var name = NameOf(topic, number, file);
+            var name = GetFileName(topic, number, file);
             await using var stream = store.OpenRead(name, file.Bytes);
             await foreach (var batch in LogFile.ReadAsync(stream, () => file.Bytes, cancellation).ConfigureAwait(false))
             {
@@ -382,7 +382,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
     /// <summary>Produces the records of a partition.</summary>
     /// <param name="end">Where the partition ends now.</param>
     /// <param name="groups">Gets the new offsets.</param>
-    private static async Task WriteAsync(
+    private static async Task ProducePartitionAsync(
         Producer producer, BackupTopic topic, int number, long end, IAsyncEnumerable<List<ConsumedRecord<byte[], byte[]>>> batches,
         GroupRestore groups, CancellationToken cancellation)
     {
@@ -434,7 +434,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         }
     }
 
-    private async Task AllowAsync(BackupManifest manifest, List<string> notes, CancellationToken cancellation)
+    private async Task RestoreAclsAndQuotasAsync(BackupManifest manifest, List<string> notes, CancellationToken cancellation)
     {
         if (manifest.Rules.Count > 0)
         {

@@ -61,11 +61,11 @@ internal static class ClusterSettings
         notes.AddRange(results.Errors.Values.Select(error => error.Message));
 
         IReadOnlyCollection<ConfigChange> ToConfigChanges(BackupSettings saved) =>
-            [.. saved.Settings.Select(setting => ConfigChange.Set(setting.Key, Attainable(setting.Key, setting.Value, brokers)))];
+            [.. saved.Settings.Select(setting => ConfigChange.Set(setting.Key, CapMinInSyncReplicas(setting.Key, setting.Value, brokers)))];
     }
 
     /// <summary>Caps <c>min.insync.replicas</c> at the number of replicas. With a higher value, producers could not write.</summary>
-    public static string Attainable(string setting, string value, int replicas)
+    public static string CapMinInSyncReplicas(string setting, string value, int replicas)
     {
         var isTooHigh = setting == "min.insync.replicas" && int.TryParse(value, out var number) && number > replicas;
         return isTooHigh ? $"{replicas}" : value;

@@ -11,7 +11,7 @@ internal sealed class KeyTopicRestore(MilenaClient client, RestoreOptions option
     /// <summary>A read by key decompresses the whole batch of each record, so batches are smaller than for other topics.</summary>
     private const int BatchBytes = 128 << 10;
 
-    private const string LargestBatch = "max.message.bytes";
+    private const string MaxMessageBytes = "max.message.bytes";
 
     /// <summary>The size of the batches for each of these topics.</summary>
     private readonly Dictionary<string, int> _batchBytes = [];
@@ -57,12 +57,12 @@ internal sealed class KeyTopicRestore(MilenaClient client, RestoreOptions option
         var batchBytes = BatchBytes;
         if (existingSettings is not null)
         {
-            var topicLimit = int.Parse(existingSettings[LargestBatch].Value!, CultureInfo.InvariantCulture);
+            var topicLimit = int.Parse(existingSettings[MaxMessageBytes].Value!, CultureInfo.InvariantCulture);
             batchBytes = Math.Min(batchBytes, topicLimit);
         }
 
         _batchBytes[topic.Name] = batchBytes;
-        if (topic.Partitions.Any(partition => partition.Files.Any(file => file.First < StartOf(partition))))
+        if (topic.Partitions.Any(partition => partition.Files.Any(file => file.First < GetLogStartOffset(partition))))
         {
             notes.Add(
                 $"Records that the cluster had deleted from the topic '{topic.Name}' are left out, so that its keys keep their versions. "
@@ -80,7 +80,7 @@ internal sealed class KeyTopicRestore(MilenaClient client, RestoreOptions option
     {
         var partition = topic.Partitions[number];
         var name = new TopicPartition(topic.Name, number);
-        var start = StartOf(partition);
+        var start = GetLogStartOffset(partition);
         var deleted = 0L;
         using var writer = new OffsetKeepingWriter(client, name, end, _batchBytes[topic.Name]);
         await writer.StartAtAsync(start, cancellation).ConfigureAwait(false);
@@ -105,7 +105,7 @@ internal sealed class KeyTopicRestore(MilenaClient client, RestoreOptions option
     private static bool IsTrue(string? setting) => bool.TryParse(setting, out var isTrue) && isTrue;
 
     /// <summary>The log start offset to restore. The offset before it is the version of all keys without records.</summary>
-    private long StartOf(BackupPartition partition)
+    private long GetLogStartOffset(BackupPartition partition)
     {
         if (partition.Files is not [var firstFile, ..])
         {
@@ -129,7 +129,7 @@ internal sealed class KeyTopicRestore(MilenaClient client, RestoreOptions option
 
         foreach (var (partition, end) in ends)
         {
-            if (end.Offset > StartOf(topic.Partitions[partition]))
+            if (end.Offset > GetLogStartOffset(topic.Partitions[partition]))
             {
                 return $"its partition {partition} already ends at offset {end.Offset}";
             }

@@ -28,7 +28,7 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
     private long? _lastTimestampMs;
 
     /// <summary>The offset after the last one that was sent, or added to the batch.</summary>
-    private long _next = end;
+    private long _nextOffset = end;
 
     /// <summary>The producer by which the leader recognizes a retry, and the offset of its sequence 0.</summary>
     private (long Id, short Epoch, long FirstOffset)? _producer;
@@ -36,10 +36,10 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
     /// <summary>Makes the empty partition start at an offset, which is not below its end.</summary>
     public async Task StartAtAsync(long offset, CancellationToken cancellation)
     {
-        if (offset > _next)
+        if (offset > _nextOffset)
         {
             await SkipToAsync(offset, RecordBatchHeader.None, cancellation).ConfigureAwait(false);
-            await SendAsync(new RestoreRecordsRequest { LogStartOffset = offset }, cancellation).ConfigureAwait(false);
+            await SendWithRetriesAsync(new RestoreRecordsRequest { LogStartOffset = offset }, cancellation).ConfigureAwait(false);
             // A leader may forget a producer with its batches, and would then wait for the first sequence.
             _producer = null;
         }
@@ -51,20 +51,20 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
         var bytes = new RawRecord(record).Bytes + (OverheadBytes * (record.Headers.Count + 1L));
         if (_batch is not null && !HasRoomFor(_batch, record.Offset, bytes))
         {
-            await FlushAsync(cancellation).ConfigureAwait(false);
+            await FlushBatchAsync(cancellation).ConfigureAwait(false);
         }
 
-        if (record.Offset - _next >= MaxOffsetsPerBatch)
+        if (record.Offset - _nextOffset >= MaxOffsetsPerBatch)
         {
             await SkipToAsync(record.Offset, cancellation).ConfigureAwait(false);
         }
 
         if (_batch is null)
         {
-            var (id, epoch, sequence) = await NextOfProducerAsync(cancellation).ConfigureAwait(false);
+            var (id, epoch, sequence) = await GetProducerSequenceAsync(cancellation).ConfigureAwait(false);
             _batch = new RecordBatchBuilder
             {
-                BaseOffset = _next,
+                BaseOffset = _nextOffset,
                 Codec = CompressionCodec.Zstd,
                 ProducerId = id,
                 ProducerEpoch = epoch,
@@ -72,8 +72,8 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
             };
         }
 
-        _batch.Skip((int)(record.Offset - _next)).Add(_lastTimestampMs.Value, record.Key, record.Value, record.Headers);
-        _next = record.Offset + 1;
+        _batch.Skip((int)(record.Offset - _nextOffset)).Add(_lastTimestampMs.Value, record.Key, record.Value, record.Headers);
+        _nextOffset = record.Offset + 1;
     }
 
     /// <summary>Sends the remaining records, and makes the partition end at an offset.</summary>
@@ -89,39 +89,39 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
     private async Task SkipToAsync(long offset, long timestampMs, CancellationToken cancellation)
     {
         // The last batch covers a short gap itself, because some clients fail on a fetch without any record.
-        if (_batch is not null && offset > _next && offset - _batch.BaseOffset <= MaxOffsetsPerBatch)
+        if (_batch is not null && offset > _nextOffset && offset - _batch.BaseOffset <= MaxOffsetsPerBatch)
         {
-            _batch.Skip((int)(offset - _next));
-            _next = offset;
+            _batch.Skip((int)(offset - _nextOffset));
+            _nextOffset = offset;
         }
 
-        await FlushAsync(cancellation).ConfigureAwait(false);
-        while (_next < offset)
+        await FlushBatchAsync(cancellation).ConfigureAwait(false);
+        while (_nextOffset < offset)
         {
-            var offsets = (int)Math.Min(offset - _next, int.MaxValue);
-            var (id, epoch, sequence) = await NextOfProducerAsync(cancellation).ConfigureAwait(false);
+            var offsets = (int)Math.Min(offset - _nextOffset, int.MaxValue);
+            var (id, epoch, sequence) = await GetProducerSequenceAsync(cancellation).ConfigureAwait(false);
             var batch = new byte[RecordBatchHeader.Size];
             new RecordBatchHeader(
-                _next, RecordBatchHeader.MinBatchLength, LeaderEpoch: RecordBatchHeader.None, Crc: 0, Attributes: 0, LastOffsetDelta: offsets - 1,
+                _nextOffset, RecordBatchHeader.MinBatchLength, LeaderEpoch: RecordBatchHeader.None, Crc: 0, Attributes: 0, LastOffsetDelta: offsets - 1,
                 BaseTimestamp: timestampMs, MaxTimestamp: timestampMs, id, epoch, sequence, RecordCount: 0).Write(batch);
             RecordBatchHeader.SetCrc(batch);
-            await SendAsync(new RestoreRecordsRequest { Records = new(batch) }, cancellation).ConfigureAwait(false);
-            _next += offsets;
+            await SendWithRetriesAsync(new RestoreRecordsRequest { Records = new(batch) }, cancellation).ConfigureAwait(false);
+            _nextOffset += offsets;
         }
     }
 
-    private async Task FlushAsync(CancellationToken cancellation)
+    private async Task FlushBatchAsync(CancellationToken cancellation)
     {
         if (_batch is not null)
         {
             var bytes = _batch.Build();
             _batch.Dispose();
             _batch = null;
-            await SendAsync(new RestoreRecordsRequest { Records = new(bytes) }, cancellation).ConfigureAwait(false);
+            await SendWithRetriesAsync(new RestoreRecordsRequest { Records = new(bytes) }, cancellation).ConfigureAwait(false);
         }
     }
 
-    private async ValueTask<(long Id, short Epoch, int Sequence)> NextOfProducerAsync(CancellationToken cancellation)
+    private async ValueTask<(long Id, short Epoch, int Sequence)> GetProducerSequenceAsync(CancellationToken cancellation)
     {
         if (_producer is null)
         {
@@ -130,7 +130,7 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
 
         var (id, epoch, firstOffset) = _producer!.Value;
         // Sequences wrap around to 0 after int.MaxValue.
-        var sequence = (int)((_next - firstOffset) & int.MaxValue);
+        var sequence = (int)((_nextOffset - firstOffset) & int.MaxValue);
         return (id, epoch, sequence);
 
         async Task InitProducerAsync()
@@ -139,16 +139,16 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
             using var response = await _cluster.QueryAnyAsync<InitProducerIdResponse>(ApiKey.InitProducerId, request, cancellation)
                 .ConfigureAwait(false);
             ThrowIfFailed(response.Message.ErrorCode, "The cluster gives no producer id.");
-            _producer = (response.Message.ProducerId, response.Message.ProducerEpoch, _next);
+            _producer = (response.Message.ProducerId, response.Message.ProducerEpoch, _nextOffset);
         }
     }
 
-    private Task SendAsync(RestoreRecordsRequest request, CancellationToken cancellation) =>
+    private Task SendWithRetriesAsync(RestoreRecordsRequest request, CancellationToken cancellation) =>
         RetryAsync(() => SendToLeaderAsync(request, cancellation), cancellation);
 
     private async Task SendToLeaderAsync(RestoreRecordsRequest request, CancellationToken cancellation)
     {
-        var topic = await _cluster.ExistingTopicAsync(partition.Topic, cancellation).ConfigureAwait(false);
+        var topic = await _cluster.GetExistingTopicAsync(partition.Topic, cancellation).ConfigureAwait(false);
         var leader = partition.Partition < topic.Partitions.Length ? topic.Partitions[partition.Partition].Leader : -1;
         if (leader < 0)
         {

@@ -15,20 +15,20 @@ internal sealed class PartitionFileWriter(Func<long, IBackupFile> create, long f
     private const int BatchBytes = 1 << 20;
 
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-    private readonly List<BackupFile> _complete = [];
+    private readonly List<BackupFile> _completedFiles = [];
     private IBackupFile? _file;
     private RecordBatchBuilder? _batch;
-    private long _first = first;
-    private long _next;
-    private long _records;
-    private long _bytes;
+    private long _fileFirstOffset = first;
+    private long _nextOffset;
+    private long _fileRecords;
+    private long _fileBytes;
 
     public async ValueTask AddAsync(ConsumedRecord<byte[], byte[]> record, CancellationToken cancellation)
     {
         if (_batch is not null && IsFull(_batch, record.Offset))
         {
             await WriteBatchAsync(cancellation).ConfigureAwait(false);
-            if (_bytes >= maxBytes)
+            if (_fileBytes >= maxBytes)
             {
                 await CompleteFileAsync(cancellation).ConfigureAwait(false);
             }
@@ -37,12 +37,12 @@ internal sealed class PartitionFileWriter(Func<long, IBackupFile> create, long f
         if (_batch is null)
         {
             _batch = new RecordBatchBuilder { BaseOffset = record.Offset, Codec = CompressionCodec.Zstd };
-            _next = record.Offset;
+            _nextOffset = record.Offset;
         }
 
-        _batch.Skip((int)(record.Offset - _next)).Add(record.Timestamp.ToUnixTimeMilliseconds(), record.Key, record.Value, record.Headers);
-        _next = record.Offset + 1;
-        _records++;
+        _batch.Skip((int)(record.Offset - _nextOffset)).Add(record.Timestamp.ToUnixTimeMilliseconds(), record.Key, record.Value, record.Headers);
+        _nextOffset = record.Offset + 1;
+        _fileRecords++;
     }
 
     /// <returns>Empty where there was no record.</returns>
@@ -54,7 +54,7 @@ internal sealed class PartitionFileWriter(Func<long, IBackupFile> create, long f
             await CompleteFileAsync(cancellation).ConfigureAwait(false);
         }
 
-        return _complete;
+        return _completedFiles;
     }
 
     public async ValueTask DisposeAsync()
@@ -73,11 +73,11 @@ internal sealed class PartitionFileWriter(Func<long, IBackupFile> create, long f
 
     private async Task WriteBatchAsync(CancellationToken cancellation)
     {
-        _file ??= create(_first);
+        _file ??= create(_fileFirstOffset);
         var bytes = _batch!.Seal();
         _hash.AppendData(bytes.Span);
         await _file.WriteAsync(bytes, cancellation).ConfigureAwait(false);
-        _bytes += bytes.Length;
+        _fileBytes += bytes.Length;
         _batch.Dispose();
         _batch = null;
     }
@@ -86,10 +86,10 @@ internal sealed class PartitionFileWriter(Func<long, IBackupFile> create, long f
     {
         await _file!.CompleteAsync(cancellation).ConfigureAwait(false);
         await _file.DisposeAsync().ConfigureAwait(false);
-        _complete.Add(new BackupFile(_first, _records, _bytes, Convert.ToHexStringLower(_hash.GetHashAndReset())));
+        _completedFiles.Add(new BackupFile(_fileFirstOffset, _fileRecords, _fileBytes, Convert.ToHexStringLower(_hash.GetHashAndReset())));
         _file = null;
-        _first = _next;
-        _records = 0;
-        _bytes = 0;
+        _fileFirstOffset = _nextOffset;
+        _fileRecords = 0;
+        _fileBytes = 0;
     }
 }

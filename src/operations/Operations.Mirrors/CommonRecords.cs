@@ -8,7 +8,7 @@ namespace Milena.Operations.Mirrors;
 public static class CommonRecords
 {
     /// <summary>The mark of a topic whose failback was found open. Its value names the cutover, so it says nothing about a later one.</summary>
-    private const string Flows = "back.open";
+    private const string FailbackOpenMark = "back.open";
 
     /// <summary>By partition, the offset from which the source's records may differ from ours; null while the topic follows.</summary>
     /// <remarks>Records that have flowed back count as far as the stored checkpoints of failback go.</remarks>
@@ -20,7 +20,7 @@ public static class CommonRecords
         }
 
         var checkpoints = topic.HasFlowedBack() ? Back.TopicReturn.CheckpointsOf(topic) : [];
-        return Larger(topic.SwitchOffsets, checkpoints);
+        return GetMaxOffsets(topic.SwitchOffsets, checkpoints);
     }
 
     /// <summary>As <see cref="CommonEnds(MirrorTopic)"/>, with what failback has verified on this node since its last checkpoint.</summary>
@@ -30,7 +30,7 @@ public static class CommonRecords
             && context.VerifiedEnds.TryGetValue(topic.Id, out var verified)
             && verified.SwitchedAt == topic.SwitchedAt)
         {
-            return Larger(topic.CommonEnds()!, verified.Ends);
+            return GetMaxOffsets(topic.CommonEnds()!, verified.Ends);
         }
 
         return topic.CommonEnds();
@@ -44,7 +44,7 @@ public static class CommonRecords
 
     /// <summary>Whether failback was found open at some time since the last cutover.</summary>
     internal static bool HasFlowedBack(this MirrorTopic topic) =>
-        topic.State >= MirrorState.Switched && topic.Marks.GetValueOrDefault(Flows) == SwitchOf(topic);
+        topic.State >= MirrorState.Switched && topic.Marks.GetValueOrDefault(FailbackOpenMark) == FormatCutoverTime(topic);
 
     /// <summary>Whether failback is asked for, and was found open.</summary>
     internal static bool FlowsBack(this MirrorTopic topic) => topic.State != MirrorState.Switched && topic.HasFlowedBack();
@@ -57,14 +57,14 @@ public static class CommonRecords
             return Task.CompletedTask;
         }
 
-        return context.MarkAsync(topic, new Dictionary<string, string?> { [Flows] = SwitchOf(topic) }, cancellation);
+        return context.MarkAsync(topic, new Dictionary<string, string?> { [FailbackOpenMark] = FormatCutoverTime(topic) }, cancellation);
     }
 
-    private static List<long> Larger(IReadOnlyList<long> first, IReadOnlyList<long> second) =>
+    private static List<long> GetMaxOffsets(IReadOnlyList<long> first, IReadOnlyList<long> second) =>
     [
         .. Enumerable.Range(0, Math.Max(first.Count, second.Count))
             .Select(index => Math.Max(first.ElementAtOrDefault(index), second.ElementAtOrDefault(index))),
     ];
 
-    private static string SwitchOf(MirrorTopic topic) => topic.SwitchedAt.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
+    private static string FormatCutoverTime(MirrorTopic topic) => topic.SwitchedAt.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
 }

@@ -45,7 +45,7 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
             {
                 // Read within the turn: a round that began after a cutover must not see the state before it.
                 context = link.FindContext();
-                duration = context is { Stored.IsPaused: false } ? await CopyAsync(context, stopping) : null;
+                duration = context is { Stored.IsPaused: false } ? await RunRoundAsync(context, stopping) : null;
             }
             finally
             {
@@ -112,7 +112,7 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
     public void Dispose() => _mutex.Dispose();
 
     /// <returns>How long the round took; zero if it failed.</returns>
-    private async Task<TimeSpan> CopyAsync(MirrorContext context, CancellationToken stopping)
+    private async Task<TimeSpan> RunRoundAsync(MirrorContext context, CancellationToken stopping)
     {
         using var round = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         var began = link.Time.GetTimestamp();

@@ -24,7 +24,7 @@ internal sealed class Ledger<TKey>
     private const string Absent = "";
 
     private readonly MirrorContext _context;
-    private readonly Func<TKey, string> _nameOf;
+    private readonly Func<TKey, string> _getMarkName;
     private readonly Dictionary<string, string> _marks;
     private readonly Dictionary<string, string?> _settled = [];
 
@@ -36,17 +36,17 @@ internal sealed class Ledger<TKey>
         IReadOnlyDictionary<TKey, string> here, bool isComplete = true)
     {
         _context = context;
-        _nameOf = key =>
+        _getMarkName = key =>
         {
             var identity = string.Concat(partsOf(key).Select(part => $"{part?.Length}:{part}"));
-            return $"{kind}.{Digest(identity)}";
+            return $"{kind}.{ComputeDigest(identity)}";
         };
         _marks = context.Marks.Where(mark => mark.Key.StartsWith($"{kind}.", StringComparison.Ordinal)).ToDictionary();
         var unseen = _marks.Keys.ToHashSet();
         foreach (var key in source.Keys.Union(here.Keys))
         {
-            unseen.Remove(_nameOf(key));
-            Compare(key, source.GetValueOrDefault(key), here.GetValueOrDefault(key));
+            unseen.Remove(_getMarkName(key));
+            CompareValue(key, source.GetValueOrDefault(key), here.GetValueOrDefault(key));
         }
 
         if (isComplete)
@@ -71,19 +71,19 @@ internal sealed class Ledger<TKey>
     public async Task<List<(TKey Key, ClientException Error)>> ApplyAsync(
         IReadOnlyList<LedgerChange<TKey>> changes, Func<LedgerChange<TKey>, Task> apply, CancellationToken cancellation)
     {
-        await MarkAsync(_settled, cancellation).ConfigureAwait(false);
+        await StoreMarksAsync(_settled, cancellation).ConfigureAwait(false);
         _settled.Clear();
         var rejected = new List<(TKey, ClientException)>();
         foreach (var chunk in changes.Chunk(MarksAtOnce))
         {
-            await MarkAsync(chunk.ToDictionary(change => _nameOf(change.Key), FormatPendingMark), cancellation).ConfigureAwait(false);
+            await StoreMarksAsync(chunk.ToDictionary(change => _getMarkName(change.Key), FormatPendingMark), cancellation).ConfigureAwait(false);
             var done = new Dictionary<string, string?>();
             foreach (var change in chunk)
             {
                 try
                 {
                     await apply(change).ConfigureAwait(false);
-                    done[_nameOf(change.Key)] = change.Value is null ? null : Digest(change.Value);
+                    done[_getMarkName(change.Key)] = change.Value is null ? null : ComputeDigest(change.Value);
                 }
                 catch (ClientException e)
                 {
@@ -91,16 +91,16 @@ internal sealed class Ledger<TKey>
                 }
             }
 
-            await MarkAsync(done, cancellation).ConfigureAwait(false);
+            await StoreMarksAsync(done, cancellation).ConfigureAwait(false);
         }
 
         return rejected;
 
         string? FormatPendingMark(LedgerChange<TKey> change) =>
-            $"{Digest(change.Value)}/{_marks.GetValueOrDefault(_nameOf(change.Key), Absent).Split('/')[^1]}";
+            $"{ComputeDigest(change.Value)}/{_marks.GetValueOrDefault(_getMarkName(change.Key), Absent).Split('/')[^1]}";
     }
 
-    private static string Digest(string? text)
+    private static string ComputeDigest(string? text)
     {
         if (text is null)
         {
@@ -111,10 +111,10 @@ internal sealed class Ledger<TKey>
         return Convert.ToHexStringLower(hash.AsSpan(0, DigestBytes));
     }
 
-    private void Compare(TKey key, string? source, string? here)
+    private void CompareValue(TKey key, string? source, string? here)
     {
-        var name = _nameOf(key);
-        var localDigest = Digest(here);
+        var name = _getMarkName(key);
+        var localDigest = ComputeDigest(here);
         var mark = _marks.GetValueOrDefault(name, Absent).Split('/');
         if (mark.Length > 1 && mark[0] == localDigest)
         {
@@ -146,7 +146,7 @@ internal sealed class Ledger<TKey>
         }
     }
 
-    private async Task MarkAsync(Dictionary<string, string?> marks, CancellationToken cancellation)
+    private async Task StoreMarksAsync(Dictionary<string, string?> marks, CancellationToken cancellation)
     {
         foreach (var chunk in marks.Where(mark => mark.Value != _marks.GetValueOrDefault(mark.Key)).ToList().Chunk(MarksAtOnce))
         {

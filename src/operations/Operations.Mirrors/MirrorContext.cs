@@ -50,13 +50,13 @@ public sealed class MirrorContext
     /// <summary>Changes the state of all these topics, or of none.</summary>
     /// <exception cref="ClientException">The state of one has changed since it was read.</exception>
     public Task MoveAsync(IReadOnlyList<MirrorTopic> topics, MirrorState to, string? note, CancellationToken cancellation) =>
-        MoveAsync(topics.Select(topic => Named(topic, note)), to, cancellation);
+        MoveAsync(topics.Select(topic => ToAlteredTopic(topic, note)), to, cancellation);
 
     /// <summary>Stores small facts about a topic. A null value removes one.</summary>
     /// <exception cref="ClientException">The topic's state has changed since it was read.</exception>
     public Task MarkAsync(MirrorTopic topic, IReadOnlyDictionary<string, string?> marks, CancellationToken cancellation)
     {
-        var alteredTopic = Named(topic);
+        var alteredTopic = ToAlteredTopic(topic);
         alteredTopic.Values = [.. marks.Select(mark => new AlterMirrorRequest.NamedValue { Name = mark.Key, Value = mark.Value })];
         return ChangeAsync(MirrorAction.Mark, new() { Topics = [alteredTopic] }, cancellation);
     }
@@ -76,7 +76,7 @@ public sealed class MirrorContext
     /// <exception cref="ClientException">The source does not respond.</exception>
     public async Task CheckSourceAsync(CancellationToken cancellation)
     {
-        var id = await MirrorLink.IdOfAsync(Source, cancellation);
+        var id = await MirrorLink.GetClusterIdAsync(Source, cancellation);
         if (id != Stored.SourceClusterId)
         {
             throw new MirrorRejectedException(
@@ -87,7 +87,7 @@ public sealed class MirrorContext
     /// <summary>The topics as they are by now.</summary>
     internal IReadOnlyList<MirrorTopic> FindLatestTopics() => _link.Host.Find(Name)?.Topics ?? [];
 
-    internal static AlterMirrorRequest.AlteredTopic Named(MirrorTopic topic, string? note = null) =>
+    internal static AlterMirrorRequest.AlteredTopic ToAlteredTopic(MirrorTopic topic, string? note = null) =>
         new() { Name = topic.Name, TopicId = topic.Id, Epoch = topic.Epoch, Note = note };
 
     internal Task MoveAsync(IEnumerable<AlterMirrorRequest.AlteredTopic> topics, MirrorState to, CancellationToken cancellation) =>

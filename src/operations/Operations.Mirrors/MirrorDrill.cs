@@ -71,10 +71,10 @@ public sealed record MirrorDrill(
         var connectors = notes.Where(note => note.Kind == Connectors).Select(note => GroupOutputs.SinkPrefix + note.Note.Subject).ToHashSet();
         var errors = new Dictionary<string, ClientException>();
         var positions = new List<DrilledPosition>();
-        foreach (var (chunk, areShare) in OffsetTransfer.Portions(await own.Admin.ListGroupsAsync(cancellation: cancellation)))
+        foreach (var (chunk, areShare) in OffsetTransfer.ChunkGroupsByKind(await own.Admin.ListGroupsAsync(cancellation: cancellation)))
         {
             var groups = await LocalGroup.ReadAsync(own.Admin, chunk.Select(group => group.Id), areShare, errors, cancellation);
-            positions.AddRange(groups.SelectMany(group => PositionsOf(group, connectors.Contains(group.Id), topics, bounds)));
+            positions.AddRange(groups.SelectMany(group => PredictPositions(group, connectors.Contains(group.Id), topics, bounds)));
         }
 
         // A reader's offset may be newer than the last end that the source has reported to the partition's leader.
@@ -88,8 +88,8 @@ public sealed record MirrorDrill(
             .ThenBy(position => position.Name, StringComparer.Ordinal)
             .ThenBy(position => position.Partition.Topic, StringComparer.Ordinal)
             .ThenBy(position => position.Partition.Partition);
-        var unknown = FindUnknown(mirror, topics)
-            .Concat(FindUnknown(positions))
+        var unknown = DescribeUnknownSourceState(mirror, topics)
+            .Concat(DescribeUnknownPositions(positions))
             .Concat(errors.Select(error => $"The group {error.Key} cannot be read. {error.Value.Message}"));
         return new MirrorDrill([.. provenGaps], [.. sortedPositions], notes, [.. unknown])
         {
@@ -137,10 +137,10 @@ public sealed record MirrorDrill(
     }
 
     /// <summary>Leaves out the positions of this cluster's own readers, unless the cutover would move them.</summary>
-    private static IEnumerable<DrilledPosition> PositionsOf(
+    private static IEnumerable<DrilledPosition> PredictPositions(
         LocalGroup group, bool isConnector, List<MirrorTopic> topics, Dictionary<TopicPartition, PartitionBounds> bounds)
     {
-        var (kind, name) = Classify(group, isConnector);
+        var (kind, name) = ClassifyGroup(group, isConnector);
         var read = group.Offsets.Keys.ToLookup(partition => partition.Topic);
         foreach (var topic in topics.Where(topic => read.Contains(topic.Name)))
         {
@@ -168,7 +168,7 @@ public sealed record MirrorDrill(
         }
     }
 
-    private static (string Kind, string Name) Classify(LocalGroup group, bool isConnector)
+    private static (string Kind, string Name) ClassifyGroup(LocalGroup group, bool isConnector)
     {
         if (isConnector)
         {
@@ -188,7 +188,7 @@ public sealed record MirrorDrill(
     /// <summary>A setting whose value is hidden has null.</summary>
     private static bool IsSet(MirrorDescription mirror, string setting) => mirror.Settings.TryGetValue(setting, out var value) && value != "";
 
-    private static IEnumerable<string> FindUnknown(List<DrilledPosition> positions)
+    private static IEnumerable<string> DescribeUnknownPositions(List<DrilledPosition> positions)
     {
         var sinks = positions.Where(position => position.Kind == Connector).GroupBy(position => position.Name)
             .Where(sink => sink.All(position => position.SourceOffset is null)).Select(sink => sink.Key).Order(StringComparer.Ordinal).ToList();
@@ -204,7 +204,7 @@ public sealed record MirrorDrill(
         }
     }
 
-    private static IEnumerable<string> FindUnknown(MirrorDescription mirror, List<MirrorTopic> topics)
+    private static IEnumerable<string> DescribeUnknownSourceState(MirrorDescription mirror, List<MirrorTopic> topics)
     {
         var stale = topics
             .Where(topic => topic.IsPaused

@@ -42,7 +42,7 @@ public sealed class MirrorLink(StoredMirror mirror, IMirrorHost host, MilenaClie
             lock (_gate)
             {
                 ObjectDisposedException.ThrowIf(_isDisposed, this);
-                return _source ??= Connect(mirror.Settings, Timeout);
+                return _source ??= ConnectToSource(mirror.Settings, Timeout);
             }
         }
     }
@@ -54,8 +54,8 @@ public sealed class MirrorLink(StoredMirror mirror, IMirrorHost host, MilenaClie
         using var limit = new CancellationTokenSource(Timeout + TimeSpan.FromSeconds(5));
         try
         {
-            await using var source = Connect(settings, Timeout / 2);
-            var id = await IdOfAsync(source, limit.Token);
+            await using var source = ConnectToSource(settings, Timeout / 2);
+            var id = await GetClusterIdAsync(source, limit.Token);
             var topics = await source.Admin.ListTopicsAsync(cancellation: limit.Token);
             return (id, [.. topics.Select(topic => topic.Name).Where(settings.TakesTopic).Order(StringComparer.Ordinal)]);
         }
@@ -99,10 +99,10 @@ public sealed class MirrorLink(StoredMirror mirror, IMirrorHost host, MilenaClie
         await own.DisposeAsync();
     }
 
-    internal static async Task<string> IdOfAsync(MilenaClient source, CancellationToken cancellation) =>
+    internal static async Task<string> GetClusterIdAsync(MilenaClient source, CancellationToken cancellation) =>
         (await source.Admin.DescribeClusterAsync(cancellation: cancellation)).Id ?? "";
 
-    private static MilenaClient Connect(MirrorSettings settings, TimeSpan timeout) => MilenaClient.Connect(
+    private static MilenaClient ConnectToSource(MirrorSettings settings, TimeSpan timeout) => MilenaClient.Connect(
         new TcpTransport(settings.Security),
         settings.Servers,
         new ClientOptions { ClientId = settings.Find("client.id") ?? "milena-mirror", AllowTopicCreation = false, CallTimeout = timeout });

@@ -7,7 +7,7 @@ namespace Milena.Operations.Mirrors;
 /// <summary>The operator's side of handing topics back. The cluster carries it out, whether or not the caller stays.</summary>
 public static class MirrorReturns
 {
-    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     extension(AdminClient admin)
     {
@@ -48,11 +48,11 @@ public static class MirrorReturns
 
                 if (waited.Elapsed >= timeout)
                 {
-                    var progress = inProgress.Select(topic => ProgressOf(mirror, topic));
+                    var progress = inProgress.Select(topic => DescribeProgress(mirror, topic));
                     throw new TimeoutException(string.Join('\n', errors.Concat(progress)));
                 }
 
-                await Task.Delay(Poll, cancellation);
+                await Task.Delay(PollInterval, cancellation);
             }
 
             return [];
@@ -63,7 +63,7 @@ public static class MirrorReturns
         }
     }
 
-    private static string ProgressOf(MirrorDescription mirror, MirrorTopic topic)
+    private static string DescribeProgress(MirrorDescription mirror, MirrorTopic topic)
     {
         var round = mirror.Rounds.FirstOrDefault(mirrorRound => mirrorRound.Kind == Back.FailbackCopier.Back);
         var roundStatus = round?.Error ?? round?.Notes.FirstOrDefault(note => note.Subject == topic.Name)?.Text;

@@ -23,7 +23,7 @@ public sealed class MirrorSupervisor : IAsyncDisposable
         _link = link;
         _copiers = [.. MirrorCopiers.Create(), .. more];
         _runs = [.. _copiers.Where(copier => copier.IsWanted(link.Settings)).Select(copier => new CopierRun(copier, link))];
-        _loops = [.. _runs.Select(run => Supervised(() => run.RunAsync(_stopping.Token))), Supervised(WatchSwitchesAsync)];
+        _loops = [.. _runs.Select(run => StartSupervised(() => run.RunAsync(_stopping.Token))), StartSupervised(WatchSwitchesAsync)];
     }
 
     public IEnumerable<MirrorRound> Rounds => _runs.Select(run => run.Round);
@@ -56,7 +56,7 @@ public sealed class MirrorSupervisor : IAsyncDisposable
         _stopping.Dispose();
     }
 
-    private Task Supervised(Func<Task> loop) =>
+    private Task StartSupervised(Func<Task> loop) =>
         SupervisedLoop.Restarts((error, pause) => MirrorLog.Interrupted(_link.Log, _link.Name, pause, _link.Settings.Hide(error.Message)))
             .Start(loop, _stopping.Token);
 
@@ -75,7 +75,7 @@ public sealed class MirrorSupervisor : IAsyncDisposable
             foreach (var id in switchingTopics.Select(topic => topic.Marks[MirrorMarks.Switch]).Except(_switches.Keys).ToList())
             {
                 var run = new SwitchRun(id, _link, _runs, _finishing);
-                _switches[id] = Supervised(() => run.RunAsync(_stopping.Token));
+                _switches[id] = StartSupervised(() => run.RunAsync(_stopping.Token));
             }
 
             await changed.WaitAsync(_stopping.Token);

@@ -53,7 +53,7 @@ public sealed record MirrorGap(TopicPartition Partition, long? EndOffset, long? 
 /// <summary>The operator's side of a cutover. The cluster carries it out, whether or not the caller stays.</summary>
 public static class MirrorSwitches
 {
-    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     extension(AdminClient admin)
     {
@@ -90,7 +90,7 @@ public static class MirrorSwitches
                     throw new MirrorRejectedException(rejected.Note ?? $"The topic '{rejected.Name}' is {rejected.State} by now.");
                 }
 
-                await Task.Delay(Poll, cancellation);
+                await Task.Delay(PollInterval, cancellation);
             }
         }
 

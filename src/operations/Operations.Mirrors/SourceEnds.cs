@@ -45,11 +45,11 @@ internal sealed record SourceEnds(IReadOnlyDictionary<TopicPartition, long> Offs
         var localPartitions = topics.SelectMany(topic => topic.Partitions,
             (topic, partition) => (Name: new TopicPartition(topic.Name, partition.Partition), Progress: partition))
             .ToDictionary(entry => entry.Name, entry => entry.Progress);
-        return Offsets.Select(end => DifferenceOf($"{end.Key.Topic}:{end.Key.Partition}", end.Value, localPartitions.GetValueOrDefault(end.Key)))
+        return Offsets.Select(end => DescribeDifference($"{end.Key.Topic}:{end.Key.Partition}", end.Value, localPartitions.GetValueOrDefault(end.Key)))
             .FirstOrDefault(difference => difference is not null);
     }
 
-    private static string? DifferenceOf(string name, long end, MirrorPartition? local) => local switch
+    private static string? DescribeDifference(string name, long end, MirrorPartition? local) => local switch
     {
         null => $"The partition {name} has no leader here that reports on it.",
         { Error: not null } => $"The partition {name} does not follow: {local.Error}",

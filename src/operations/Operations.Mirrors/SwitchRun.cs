@@ -12,9 +12,9 @@ namespace Milena.Operations.Mirrors;
 /// <param name="finishing">Held during the final round, of which a mirror has one at a time.</param>
 internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<CopierRun> copiers, SemaphoreSlim finishing)
 {
-    private const int NamedTopics = 5;
+    private const int MaxListedTopics = 5;
 
-    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The least time for sealing and the final round, however short the operator's timeout for the records is.</summary>
     private static readonly TimeSpan MinSealTimeout = TimeSpan.FromSeconds(30);
@@ -24,7 +24,7 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
 
     public async Task RunAsync(CancellationToken stopping)
     {
-        while (link.FindContext() is { } context && OfThis(context.Topics) is [var first, ..] topics)
+        while (link.FindContext() is { } context && SelectCutoverTopics(context.Topics) is [var first, ..] topics)
         {
             try
             {
@@ -34,7 +34,7 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
                 }
                 else if (first.IsForced)
                 {
-                    await ForceAsync(context, topics, stopping);
+                    await ForceCutoverAsync(context, topics, stopping);
                 }
                 else
                 {
@@ -48,34 +48,34 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
                     // The note stays until the next cutover, so it needs its time.
                     var note = $"The cutover failed at {link.Time.GetUtcNow():u}. {error.Message}";
                     await context.MoveAsync(topics, MirrorState.Following, note, stopping);
-                    MirrorLog.NotSwitched(link.Log, link.Name, Names(topics.Select(topic => topic.Name)), link.Settings.Hide(error.Message));
+                    MirrorLog.NotSwitched(link.Log, link.Name, FormatTopicNames(topics.Select(topic => topic.Name)), link.Settings.Hide(error.Message));
                 }
             }
         }
     }
 
-    private static string Names(IEnumerable<string> topics)
+    private static string FormatTopicNames(IEnumerable<string> topics)
     {
         var all = topics.ToList();
-        if (all.Count <= NamedTopics)
+        if (all.Count <= MaxListedTopics)
         {
             return string.Join(", ", all);
         }
 
-        return $"{string.Join(", ", all.Take(NamedTopics))} and {all.Count - NamedTopics} more topics";
+        return $"{string.Join(", ", all.Take(MaxListedTopics))} and {all.Count - MaxListedTopics} more topics";
     }
 
-    private static TimeSpan TimeoutOf(MirrorTopic topic) =>
+    private static TimeSpan GetCutoverTimeout(MirrorTopic topic) =>
         TimeSpan.FromMilliseconds(long.Parse(topic.Marks[MirrorMarks.SwitchTimeout], CultureInfo.InvariantCulture));
 
-    private static string Writers(IEnumerable<string> topics) =>
-        $"The source still has writers on {Names(topics)}. Stop them, cut over, and start them again on this cluster.";
+    private static string DescribeActiveWriters(IEnumerable<string> topics) =>
+        $"The source still has writers on {FormatTopicNames(topics)}. Stop them, cut over, and start them again on this cluster.";
 
     private static bool IsSealed(List<MirrorTopic> topics) =>
         topics.TrueForAll(topic => topic.Partitions.Count(partition => partition.IsSealed) == topic.PartitionCount);
 
     /// <returns>The same topics, each with what the leaders report for its present state.</returns>
-    private static async Task<List<MirrorTopic>> ProgressAsync(MirrorContext context, List<MirrorTopic> topics, CancellationToken cancellation)
+    private static async Task<List<MirrorTopic>> ReadProgressAsync(MirrorContext context, List<MirrorTopic> topics, CancellationToken cancellation)
     {
         var reported = (await context.Own.Admin.DescribeMirrorsAsync(context.Name, cancellation))[0].Topics
             .ToDictionary(topic => (topic.Id, topic.Epoch));
@@ -110,13 +110,13 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
                     movingSince ??= unchangedSince;
                     if (link.Time.GetElapsedTime(movingSince.Value, unchangedSince) >= quiet)
                     {
-                        throw new MirrorRejectedException(Writers(moved));
+                        throw new MirrorRejectedException(DescribeActiveWriters(moved));
                     }
                 }
 
                 if (link.Time.GetElapsedTime(unchangedSince, requestedAt) >= quiet)
                 {
-                    obstacle = ends.DifferenceTo(await ProgressAsync(context, topics, stopping));
+                    obstacle = ends.DifferenceTo(await ReadProgressAsync(context, topics, stopping));
                     if (obstacle is null)
                     {
                         await context.MoveAsync(topics, MirrorState.Sealing, null, stopping);
@@ -129,18 +129,18 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
                 obstacle = $"{e.Message.TrimEnd('.')}. If the source is gone, cut over with --now.";
             }
 
-            if (obstacle is not null && link.Time.GetElapsedTime(began) > TimeoutOf(topics[0]))
+            if (obstacle is not null && link.Time.GetElapsedTime(began) > GetCutoverTimeout(topics[0]))
             {
                 throw new MirrorRejectedException(obstacle);
             }
 
-            await Task.Delay(Poll, link.Time, stopping);
+            await Task.Delay(PollInterval, link.Time, stopping);
         }
     }
 
     private async Task SealAsync(MirrorContext context, List<MirrorTopic> topics, CancellationToken stopping)
     {
-        var waitTimeout = TimeoutOf(topics[0]) > MinSealTimeout ? TimeoutOf(topics[0]) : MinSealTimeout;
+        var waitTimeout = GetCutoverTimeout(topics[0]) > MinSealTimeout ? GetCutoverTimeout(topics[0]) : MinSealTimeout;
         using var timeout = new CancellationTokenSource(waitTimeout, link.Time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stopping, timeout.Token);
         var obstacle = "Not all partitions have a leader here that could make their end final. See 'milena cluster health'.";
@@ -148,11 +148,11 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
         {
             try
             {
-                var ended = await ProgressAsync(context, topics, limit.Token);
+                var ended = await ReadProgressAsync(context, topics, limit.Token);
                 if (IsSealed(ended))
                 {
                     obstacle = "The last round of copying takes too long. Try again with a longer --wait.";
-                    await WithoutRoundsAsync(interrupt: false, () => FinishAsync(topics, ended, limit.Token), limit.Token);
+                    await RunWithCopiersPausedAsync(interrupt: false, () => RunFinalRoundAsync(topics, ended, limit.Token), limit.Token);
                     return;
                 }
             }
@@ -164,14 +164,14 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
                 }
             }
 
-            await Task.Delay(Poll, link.Time, stopping);
+            await Task.Delay(PollInterval, link.Time, stopping);
         }
 
         throw new MirrorRejectedException(obstacle);
     }
 
     /// <param name="ended">The topics with their final ends.</param>
-    private async Task FinishAsync(List<MirrorTopic> topics, List<MirrorTopic> ended, CancellationToken cancellation)
+    private async Task RunFinalRoundAsync(List<MirrorTopic> topics, List<MirrorTopic> ended, CancellationToken cancellation)
     {
         if (link.FindContext() is not { } context || !IsCurrent(topics))
         {
@@ -181,7 +181,7 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
         var before = await SourceEnds.ReadAsync(context, topics, cancellation);
         if (before.DifferenceTo(ended) is not null)
         {
-            throw new MirrorRejectedException(Writers(topics.Select(topic => topic.Name)));
+            throw new MirrorRejectedException(DescribeActiveWriters(topics.Select(topic => topic.Name)));
         }
 
         foreach (var run in copiers)
@@ -193,34 +193,34 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
         var after = await SourceEnds.ReadAsync(context, topics, cancellation);
         if (after.MovedSince(before) is { Count: > 0 } moved)
         {
-            throw new MirrorRejectedException(Writers(moved));
+            throw new MirrorRejectedException(DescribeActiveWriters(moved));
         }
 
-        await OpenAsync(context, ended, _ => null, cancellation);
+        await OpenForWritesAsync(context, ended, _ => null, cancellation);
     }
 
     /// <summary>Has no time limit, because it cannot be undone: a partition without a leader could not take writes anyway.</summary>
-    private async Task ForceAsync(MirrorContext context, List<MirrorTopic> topics, CancellationToken stopping)
+    private async Task ForceCutoverAsync(MirrorContext context, List<MirrorTopic> topics, CancellationToken stopping)
     {
-        var ended = await ProgressAsync(context, topics, stopping);
+        var ended = await ReadProgressAsync(context, topics, stopping);
         if (!IsSealed(ended))
         {
-            await Task.Delay(Poll, link.Time, stopping);
+            await Task.Delay(PollInterval, link.Time, stopping);
             return;
         }
 
-        var storeError = await TryAsync(limit => ForcedEnds.StoreAsync(context, ended, limit), MinSealTimeout, stopping);
+        var storeError = await TryRunWithTimeoutAsync(limit => ForcedEnds.StoreAsync(context, ended, limit), MinSealTimeout, stopping);
         var abortsWarning = storeError is null ? "" : $" Which transactions were aborted is not known: {storeError}";
-        var found = await MirrorDrill.FindGapsAsync(context.Own, context.Name, await ProgressAsync(context, topics, stopping), stopping);
+        var found = await MirrorDrill.FindGapsAsync(context.Own, context.Name, await ReadProgressAsync(context, topics, stopping), stopping);
         var gaps = found.Gaps.ToLookup(gap => gap.Partition.Topic);
-        await WithoutRoundsAsync(interrupt: true, FinishAndOpenAsync, stopping);
+        await RunWithCopiersPausedAsync(interrupt: true, FinishAndOpenAsync, stopping);
 
         async Task FinishAndOpenAsync()
         {
             if (link.FindContext() is { } current && IsCurrent(topics))
             {
                 var failure = $"{abortsWarning} {found.Warning}".TrimEnd() + await TryFinishAsync(current, ended, stopping);
-                await OpenAsync(current, ended, topic => $"Cut over with --now. {MirrorGap.Summarize([.. gaps[topic.Name]])}{failure}", stopping);
+                await OpenForWritesAsync(current, ended, topic => $"Cut over with --now. {MirrorGap.Summarize([.. gaps[topic.Name]])}{failure}", stopping);
             }
         }
     }
@@ -228,7 +228,7 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
     /// <returns>Sentences about what the final round could not copy; empty if it copied all.</returns>
     private async Task<string> TryFinishAsync(MirrorContext context, List<MirrorTopic> ended, CancellationToken stopping)
     {
-        if (await TryAsync(context.CheckSourceAsync, ForcedLimits.Source, stopping) is not null)
+        if (await TryRunWithTimeoutAsync(context.CheckSourceAsync, ForcedLimits.Source, stopping) is not null)
         {
             var unfinished = await Task.WhenAll(copiers.Select(FinishWithoutSourceAsync));
             return $" The source did not respond, so offsets and all other copies are as they were last copied.{string.Concat(unfinished)}";
@@ -239,19 +239,19 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
 
         async Task<string> FinishWithoutSourceAsync(CopierRun run)
         {
-            var reason = await TryAsync(limit => run.Copier.FinishAloneAsync(context, ended, limit), MinSealTimeout, stopping);
+            var reason = await TryRunWithTimeoutAsync(limit => run.Copier.FinishAloneAsync(context, ended, limit), MinSealTimeout, stopping);
             return reason is null ? "" : $" The {run.Copier.Kind} may be ahead of the records here: {reason}";
         }
 
         async Task<string> FinishWithSourceAsync(CopierRun run)
         {
-            var reason = await TryAsync(limit => run.Copier.FinishAsync(context, ended, limit), ForcedLimits.Copiers, stopping);
+            var reason = await TryRunWithTimeoutAsync(limit => run.Copier.FinishAsync(context, ended, limit), ForcedLimits.Copiers, stopping);
             return reason is null ? "" : $" The {run.Copier.Kind} are as they were last copied: {reason}";
         }
     }
 
     /// <returns>Why the work has failed; null if it has not.</returns>
-    private async Task<string?> TryAsync(Func<CancellationToken, Task> work, TimeSpan waitTimeout, CancellationToken stopping)
+    private async Task<string?> TryRunWithTimeoutAsync(Func<CancellationToken, Task> work, TimeSpan waitTimeout, CancellationToken stopping)
     {
         using var timeout = new CancellationTokenSource(waitTimeout, link.Time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stopping, timeout.Token);
@@ -266,28 +266,28 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
         }
     }
 
-    private async Task OpenAsync(MirrorContext context, List<MirrorTopic> ended, Func<MirrorTopic, string?> note, CancellationToken cancellation)
+    private async Task OpenForWritesAsync(MirrorContext context, List<MirrorTopic> ended, Func<MirrorTopic, string?> note, CancellationToken cancellation)
     {
         // A pause would block the failback. It ends first, because that clears the note. The controller rejects it while all is paused.
         var paused = context.Topics.Where(topic => topic.IsPaused).IntersectBy(ended.Select(topic => topic.Id), topic => topic.Id).ToList();
         if (paused.Count > 0 && !context.Stored.IsPaused)
         {
-            await context.ChangeAsync(MirrorAction.Resume, new() { Topics = paused.ConvertAll(topic => MirrorContext.Named(topic)) }, cancellation);
+            await context.ChangeAsync(MirrorAction.Resume, new() { Topics = paused.ConvertAll(topic => MirrorContext.ToAlteredTopic(topic)) }, cancellation);
         }
 
         await context.MoveAsync(ended.Select(WithEnds), MirrorState.Switched, cancellation);
-        MirrorLog.Switched(link.Log, link.Name, Names(ended.Select(topic => topic.Name)));
+        MirrorLog.Switched(link.Log, link.Name, FormatTopicNames(ended.Select(topic => topic.Name)));
 
         AlterMirrorRequest.AlteredTopic WithEnds(MirrorTopic topic)
         {
-            var alteredTopic = MirrorContext.Named(topic, note(topic));
+            var alteredTopic = MirrorContext.ToAlteredTopic(topic, note(topic));
             alteredTopic.SwitchOffsets = [.. topic.Partitions.Select(partition => partition.EndOffset)];
             return alteredTopic;
         }
     }
 
     /// <summary>A round that had begun before the cutover would go on treating the topics as the source's.</summary>
-    private async Task WithoutRoundsAsync(bool interrupt, Func<Task> work, CancellationToken cancellation)
+    private async Task RunWithCopiersPausedAsync(bool interrupt, Func<Task> work, CancellationToken cancellation)
     {
         await finishing.WaitAsync(cancellation);
         var pausedRuns = new List<CopierRun>();
@@ -308,10 +308,10 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
         }
     }
 
-    private List<MirrorTopic> OfThis(IEnumerable<MirrorTopic> topics) =>
+    private List<MirrorTopic> SelectCutoverTopics(IEnumerable<MirrorTopic> topics) =>
         [.. topics.Where(topic => topic.State is MirrorState.CatchingUp or MirrorState.Sealing && topic.Marks[MirrorMarks.Switch] == id)];
 
     /// <summary>False once a topic was deleted, or a forced cutover has taken it over.</summary>
     private bool IsCurrent(List<MirrorTopic> topics) => link.FindContext() is { } now
-        && OfThis(now.Topics).Select(topic => (topic.Id, topic.Epoch)).SequenceEqual(topics.Select(topic => (topic.Id, topic.Epoch)));
+        && SelectCutoverTopics(now.Topics).Select(topic => (topic.Id, topic.Epoch)).SequenceEqual(topics.Select(topic => (topic.Id, topic.Epoch)));
 }

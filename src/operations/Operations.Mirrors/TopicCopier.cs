@@ -43,16 +43,16 @@ internal sealed class TopicCopier : IMirrorCopier
             .. context.Settings.PatternsWithout(listed.Union(context.Topics.Select(topic => topic.Name)).ToHashSet()).Select(
                 pattern => new MirrorNote(pattern, "It matches no topic, or only those that are excluded, internal, or hidden from the mirror.")),
         ];
-        await AddAsync(context, [.. unmirrored.Except(deletedHere)], notes, cancellation);
+        await AddTopicsAsync(context, [.. unmirrored.Except(deletedHere)], notes, cancellation);
         context.RejectedTopics = notes.Where(note => note.IsWarning).Select(note => note.Subject).ToHashSet();
-        await UpdateAsync(context, [.. context.Topics.Where(topic => topic.State < MirrorState.Switched && !topic.IsPaused)], notes, cancellation);
+        await UpdateTopicsAsync(context, [.. context.Topics.Where(topic => topic.State < MirrorState.Switched && !topic.IsPaused)], notes, cancellation);
         return notes;
     }
 
     public Task FinishAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation) =>
-        UpdateAsync(context, topics, [], cancellation);
+        UpdateTopicsAsync(context, topics, [], cancellation);
 
-    private static async Task AddAsync(MirrorContext context, List<string> names, List<MirrorNote> notes, CancellationToken cancellation)
+    private static async Task AddTopicsAsync(MirrorContext context, List<string> names, List<MirrorNote> notes, CancellationToken cancellation)
     {
         if (names.Count == 0)
         {
@@ -60,36 +60,36 @@ internal sealed class TopicCopier : IMirrorCopier
         }
 
         var conflictingNames = (await context.Own.Admin.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name).Intersect(names).ToList();
-        notes.AddRange(conflictingNames.Select(name => NotMirrored(
+        notes.AddRange(conflictingNames.Select(name => CreateNotMirroredNote(
             name, "This cluster has another topic of that name. Delete it here, or leave it out with --exclude-topics.")));
         var described = await context.Source.Admin.DescribeTopicsAsync(names.Except(conflictingNames), cancellation: cancellation);
         notes.AddRange(described.Errors.Where(error => error.Value.Code != ErrorCode.UnknownTopicOrPartition)
-            .Select(error => NotMirrored(error.Key, error.Value.Message)));
+            .Select(error => CreateNotMirroredNote(error.Key, error.Value.Message)));
 
         // Without the source's settings, this cluster's defaults could delete records that the source keeps.
         var settings = await context.Source.Admin.DescribeConfigsAsync(described.Succeeded.Select(ConfigResource.Topic), cancellation: cancellation);
         notes.AddRange(settings.Errors.Where(error => error.Value.Code != ErrorCode.UnknownTopicOrPartition)
-            .Select(error => NotMirrored(error.Key.Name, error.Value.Message)));
+            .Select(error => CreateNotMirroredNote(error.Key.Name, error.Value.Message)));
         var forks = await context.Source.Admin.DescribeForksAsync(settings.Succeeded.Select(resource => resource.Name), cancellation);
         notes.AddRange(forks.Errors.Where(error => error.Value.Code != ErrorCode.UnknownTopicOrPartition)
-            .Select(error => NotMirrored(error.Key, error.Value.Message)));
+            .Select(error => CreateNotMirroredNote(error.Key, error.Value.Message)));
         var wanted =
             from config in settings.Values
             let topic = described[config.Key.Name]
             where topic.Partitions.Count > 0 && forks.Values.ContainsKey(topic.Name)
-            let values = TopicSettings.Wanted(config.Value).Concat(ForkCopy.SettingsOf(forks[topic.Name]))
+            let values = TopicSettings.SelectCopied(config.Value).Concat(ForkCopy.SettingsOf(forks[topic.Name]))
             select new AlterMirrorRequest.AlteredTopic
             {
                 Name = topic.Name,
                 TopicId = topic.Id,
-                Epoch = LeaderEpochOf(topic),
+                Epoch = GetMaxLeaderEpoch(topic),
                 Partitions = topic.Partitions.Count,
                 Replicas = topic.Partitions.Min(partition => partition.Replicas.Count),
                 Values = [.. values.Select(set => new AlterMirrorRequest.NamedValue { Name = set.Key, Value = set.Value })],
             };
         foreach (var chunk in wanted.Chunk(TopicsPerRequest))
         {
-            if (await TryAsync(context, MirrorAction.AddTopics, chunk, cancellation) is null)
+            if (await TryAlterMirrorAsync(context, MirrorAction.AddTopics, chunk, cancellation) is null)
             {
                 continue;
             }
@@ -97,15 +97,15 @@ internal sealed class TopicCopier : IMirrorCopier
             // One topic that is refused must not keep the others out.
             foreach (var topic in chunk)
             {
-                if (await TryAsync(context, MirrorAction.AddTopics, [topic], cancellation) is { } reason)
+                if (await TryAlterMirrorAsync(context, MirrorAction.AddTopics, [topic], cancellation) is { } reason)
                 {
-                    notes.Add(NotMirrored(topic.Name, reason));
+                    notes.Add(CreateNotMirroredNote(topic.Name, reason));
                 }
             }
         }
     }
 
-    private static async Task UpdateAsync(
+    private static async Task UpdateTopicsAsync(
         MirrorContext context, IReadOnlyList<MirrorTopic> topics, List<MirrorNote> notes, CancellationToken cancellation)
     {
         // The settings are read before the ids, so that those of a topic that was created again are never taken.
@@ -119,7 +119,7 @@ internal sealed class TopicCopier : IMirrorCopier
             var resource = ConfigResource.Topic(topic.Name);
             if (IsGone(topic, described))
             {
-                await NoteLossAsync(context, topic, isRecreated: described.Values.ContainsKey(topic.Name), notes, cancellation);
+                await ReportDeletedSourceTopicAsync(context, topic, isRecreated: described.Values.ContainsKey(topic.Name), notes, cancellation);
             }
             else if ((described.Errors.GetValueOrDefault(topic.Name) ?? settings.Errors.GetValueOrDefault(resource)) is { } error)
             {
@@ -127,16 +127,16 @@ internal sealed class TopicCopier : IMirrorCopier
             }
             else if (own.Values.TryGetValue(resource, out var localSettings))
             {
-                await MarkLeaderEpochAsync(context, topic, LeaderEpochOf(described[topic.Name]), cancellation);
-                await GrowAsync(context, topic, described[topic.Name].Partitions.Count, notes, cancellation);
-                notes.AddRange(TopicSettings.LeftOut(settings[resource], localSettings).Select(text => new MirrorNote(topic.Name, text)));
-                await ChangeAsync(context, resource, TopicSettings.Changes(settings[resource], localSettings), notes, cancellation);
+                await MarkLeaderEpochAsync(context, topic, GetMaxLeaderEpoch(described[topic.Name]), cancellation);
+                await AddPartitionsAsync(context, topic, described[topic.Name].Partitions.Count, notes, cancellation);
+                notes.AddRange(TopicSettings.DescribeUncopied(settings[resource], localSettings).Select(text => new MirrorNote(topic.Name, text)));
+                await AlterSettingsAsync(context, resource, TopicSettings.ComputeChanges(settings[resource], localSettings), notes, cancellation);
             }
         }
     }
 
     /// <returns>0 for a source that has no leader epochs.</returns>
-    private static int LeaderEpochOf(TopicDescription topic) => topic.Partitions.Select(partition => partition.LeaderEpoch).Append(0).Max();
+    private static int GetMaxLeaderEpoch(TopicDescription topic) => topic.Partitions.Select(partition => partition.LeaderEpoch).Append(0).Max();
 
     /// <summary>With the mark, the controller raises the topic's leader epochs above the source's.</summary>
     private static async Task MarkLeaderEpochAsync(MirrorContext context, MirrorTopic topic, int sourceEpoch, CancellationToken cancellation)
@@ -149,7 +149,7 @@ internal sealed class TopicCopier : IMirrorCopier
         }
     }
 
-    private static async Task NoteLossAsync(
+    private static async Task ReportDeletedSourceTopicAsync(
         MirrorContext context, MirrorTopic topic, bool isRecreated, List<MirrorNote> notes, CancellationToken cancellation)
     {
         var text = $"The source's topic was deleted{(isRecreated ? " and created again" : "")}. Its records stay here. To keep them and write here: "
@@ -159,11 +159,11 @@ internal sealed class TopicCopier : IMirrorCopier
         // Without ids, leaders could not tell a new topic of that name from the old one.
         if (topic.SourceTopicId == Guid.Empty)
         {
-            await context.ChangeAsync(MirrorAction.Halt, new() { Topics = [MirrorContext.Named(topic, text)] }, cancellation);
+            await context.ChangeAsync(MirrorAction.Halt, new() { Topics = [MirrorContext.ToAlteredTopic(topic, text)] }, cancellation);
         }
     }
 
-    private static async Task GrowAsync(
+    private static async Task AddPartitionsAsync(
         MirrorContext context, MirrorTopic topic, int partitions, List<MirrorNote> notes, CancellationToken cancellation)
     {
         if (partitions <= topic.PartitionCount)
@@ -177,15 +177,15 @@ internal sealed class TopicCopier : IMirrorCopier
                 topic, new Dictionary<string, string?> { [Groups.OffsetCut.FirstPartitionCount] = $"{topic.PartitionCount}" }, cancellation);
         }
 
-        var alteredTopic = MirrorContext.Named(topic);
+        var alteredTopic = MirrorContext.ToAlteredTopic(topic);
         alteredTopic.Partitions = partitions;
-        if (await TryAsync(context, MirrorAction.AddPartitions, [alteredTopic], cancellation) is { } reason)
+        if (await TryAlterMirrorAsync(context, MirrorAction.AddPartitions, [alteredTopic], cancellation) is { } reason)
         {
             notes.Add(new MirrorNote(topic.Name, $"It has {partitions} partitions at the source, and cannot get them. {reason}", IsWarning: true));
         }
     }
 
-    private static async Task ChangeAsync(
+    private static async Task AlterSettingsAsync(
         MirrorContext context, ConfigResource topic, List<ConfigChange> changes, List<MirrorNote> notes, CancellationToken cancellation)
     {
         if (changes.Count == 0)
@@ -205,13 +205,13 @@ internal sealed class TopicCopier : IMirrorCopier
         {
             foreach (var change in changes)
             {
-                await ChangeAsync(context, topic, [change], notes, cancellation);
+                await AlterSettingsAsync(context, topic, [change], notes, cancellation);
             }
         }
     }
 
     /// <returns>Why the controller refuses; null if it does not.</returns>
-    private static async Task<string?> TryAsync(
+    private static async Task<string?> TryAlterMirrorAsync(
         MirrorContext context, MirrorAction action, AlterMirrorRequest.AlteredTopic[] topics, CancellationToken cancellation)
     {
         try
@@ -225,5 +225,5 @@ internal sealed class TopicCopier : IMirrorCopier
         }
     }
 
-    private static MirrorNote NotMirrored(string topic, string reason) => new(topic, $"It is not mirrored. {reason}", IsWarning: true);
+    private static MirrorNote CreateNotMirroredNote(string topic, string reason) => new(topic, $"It is not mirrored. {reason}", IsWarning: true);
 }

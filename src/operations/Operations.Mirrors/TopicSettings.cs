@@ -6,37 +6,37 @@ namespace Milena.Operations.Mirrors;
 internal static class TopicSettings
 {
     /// <summary>These decide which records stay and fit, so the source's values count even where they are its defaults.</summary>
-    private static readonly string[] Always = ["cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "max.message.bytes"];
+    private static readonly string[] AlwaysCopied = ["cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "max.message.bytes"];
 
     /// <summary>These are about a cluster's own brokers and stores.</summary>
-    private static readonly string[] OfCluster =
+    private static readonly string[] ClusterSpecific =
     [
         "min.insync.replicas", "unclean.leader.election.enable", "leader.replication.throttled.replicas", "follower.replication.throttled.replicas",
         "remote.storage.enable", "remote.log.copy.disable", "remote.log.delete.on.disable", "local.retention.ms", "local.retention.bytes",
         "milena.note",
     ];
 
-    public static Dictionary<string, string> Wanted(IReadOnlyDictionary<string, ConfigEntry> source) => source.Values
-        .Where(setting => setting.Value is not null && !OfCluster.Contains(setting.Name))
-        .Where(setting => !setting.IsDefault || Always.Contains(setting.Name))
+    public static Dictionary<string, string> SelectCopied(IReadOnlyDictionary<string, ConfigEntry> source) => source.Values
+        .Where(setting => setting.Value is not null && !ClusterSpecific.Contains(setting.Name))
+        .Where(setting => !setting.IsDefault || AlwaysCopied.Contains(setting.Name))
         .ToDictionary(setting => setting.Name, setting => setting.Value!);
 
     /// <summary>The changes that give a topic here the settings of its source.</summary>
-    public static List<ConfigChange> Changes(IReadOnlyDictionary<string, ConfigEntry> source, IReadOnlyDictionary<string, ConfigEntry> here)
+    public static List<ConfigChange> ComputeChanges(IReadOnlyDictionary<string, ConfigEntry> source, IReadOnlyDictionary<string, ConfigEntry> here)
     {
-        var wanted = Wanted(source);
+        var wanted = SelectCopied(source);
         return
         [
-            .. wanted.Where(setting => here.TryGetValue(setting.Key, out var own) && !IsSame(own.Value, setting.Value))
+            .. wanted.Where(setting => here.TryGetValue(setting.Key, out var own) && !EqualsIgnoringSpaces(own.Value, setting.Value))
                 .Select(setting => ConfigChange.Set(setting.Key, setting.Value)),
-            .. here.Values.Where(own => own.Source == ConfigSource.Topic && !OfCluster.Contains(own.Name) && !wanted.ContainsKey(own.Name))
+            .. here.Values.Where(own => own.Source == ConfigSource.Topic && !ClusterSpecific.Contains(own.Name) && !wanted.ContainsKey(own.Name))
                 .Where(own => source.ContainsKey(own.Name))
                 .Select(own => ConfigChange.Reset(own.Name)),
         ];
     }
 
     /// <summary>The settings of the source's topic that do not hold here, each with the reason.</summary>
-    public static IEnumerable<string> LeftOut(IReadOnlyDictionary<string, ConfigEntry> source, IReadOnlyDictionary<string, ConfigEntry> here)
+    public static IEnumerable<string> DescribeUncopied(IReadOnlyDictionary<string, ConfigEntry> source, IReadOnlyDictionary<string, ConfigEntry> here)
     {
         var relevantSettings = source.Values
             .Where(setting => setting is { Source: ConfigSource.Topic } or { Name: "min.insync.replicas", Value: not "1" })
@@ -48,13 +48,13 @@ internal static class TopicSettings
             {
                 yield return $"The setting {setting.Name} is not copied: Milena does not have it.";
             }
-            else if (OfCluster.Contains(setting.Name) && local.Value != setting.Value)
+            else if (ClusterSpecific.Contains(setting.Name) && local.Value != setting.Value)
             {
                 yield return $"The setting {setting.Name}={setting.Value} is not copied: it is about the source's brokers. Set it here if it is needed.";
             }
         }
     }
 
-    private static bool IsSame(string? first, string second) =>
+    private static bool EqualsIgnoringSpaces(string? first, string second) =>
         string.Equals(first?.Replace(" ", "", StringComparison.Ordinal), second.Replace(" ", "", StringComparison.Ordinal), StringComparison.Ordinal);
 }

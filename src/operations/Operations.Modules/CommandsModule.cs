@@ -16,12 +16,12 @@ public sealed class CommandsModule : NodeModule
     public override IEnumerable<ICommand> CreateCommands(IReadOnlyList<NodeModule> modules) =>
     [
         new SchemaCheckCommand(), new SchemaRegisterCommand(), new SchemaGetCommand(), new SchemaCompareCommand(), new SchemaDeriveCommand(),
-        .. modules.OfType<ConnectModule>().SelectMany(connect => PluginCommands(connect, modules)),
+        .. modules.OfType<ConnectModule>().SelectMany(connect => CreatePluginCommands(connect, modules)),
         // The shortest name comes last, because it would also match the other SQL commands.
         new SqlTestCommand(), new SqlMigrationsCommand(), new SqlCommand(),
     ];
 
-    private static ICommand[] PluginCommands(ConnectModule connect, IReadOnlyList<NodeModule> modules)
+    private static ICommand[] CreatePluginCommands(ConnectModule connect, IReadOnlyList<NodeModule> modules)
     {
         var host = new PluginHost(
             connect.LoadBuiltIn,

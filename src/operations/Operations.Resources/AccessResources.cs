@@ -47,7 +47,7 @@ internal sealed class AccessResources(ResourceServers servers)
             _superUsers = [.. (await Admin.ListPoliciesAsync(cancellation)).SelectMany(entry => entry.Policy.SuperUsers)];
             foreach (var user in users)
             {
-                Plan(user, plan);
+                PlanUser(user, plan);
             }
         }
 
@@ -79,7 +79,7 @@ internal sealed class AccessResources(ResourceServers servers)
         foreach (var quota in _quotas.ExceptBy((wanted.Quotas ?? []).Select(resource => resource.Entity), resource => resource.Entity))
         {
             var removals = quota.Limits.ToDictionary(limit => limit.Key, _ => (double?)null);
-            plan.Delete("quota", NameOf(quota.Entity), "Its limits end.", stop => Admin.AlterQuotasAsync(quota.Entity, removals, cancellation: stop));
+            plan.Delete("quota", FormatEntity(quota.Entity), "Its limits end.", stop => Admin.AlterQuotasAsync(quota.Entity, removals, cancellation: stop));
         }
     }
 
@@ -114,9 +114,9 @@ internal sealed class AccessResources(ResourceServers servers)
         // The right to delete rules goes last: it may be the one by which this runs, through a group or a certificate.
         var kept = (wanted.Rules ?? []).Select(resource => resource.Rule).ToList();
         var obsoleteByPrincipal = _rules.Except(kept)
-            .OrderBy(LetsAlterRules)
+            .OrderBy(IsAclAdministrationRule)
             .GroupBy(rule => rule.Principal)
-            .OrderBy(group => group.Any(LetsAlterRules));
+            .OrderBy(group => group.Any(IsAclAdministrationRule));
         foreach (var rules in obsoleteByPrincipal)
         {
             if (plan.Options.Login is { } login && rules.Key == $"User:{login}" && !kept.Exists(rule => rule.Principal == rules.Key))
@@ -148,21 +148,21 @@ internal sealed class AccessResources(ResourceServers servers)
         }
     }
 
-    private static bool LetsAlterRules(AclRule rule) =>
+    private static bool IsAclAdministrationRule(AclRule rule) =>
         rule is { ResourceType: AclResourceType.Cluster, Permission: AclPermission.Allow, Operation: AclOperation.All or AclOperation.Alter };
 
-    private static string NameOf(QuotaEntity entity)
+    private static string FormatEntity(QuotaEntity entity)
     {
         (string Type, string? Name)[] parts = [("user", entity.User), ("client-id", entity.ClientId), ("ip", entity.Ip)];
         return string.Join(", ", parts.Where(part => part.Name is not null).Select(part => $"{part.Type} {part.Name}"));
     }
 
-    private void Plan(UserResource user, ResourcePlan plan)
+    private void PlanUser(UserResource user, ResourcePlan plan)
     {
         var before = _users.FirstOrDefault(resource => resource.Name == user.Name);
         var unchanged = before is null || plan.Options.RenewsSecrets ? [] : before.Mechanisms;
         List<ScramMechanism> missing = [.. user.Mechanisms.Except(unchanged)];
-        if (missing.Count > 0 && plan.Has(user, $"password of the user {user.Name}", user.Password, isSet: false))
+        if (missing.Count > 0 && plan.CheckValueAvailable(user, $"password of the user {user.Name}", user.Password, isSet: false))
         {
             plan.Add(new(
                 before is null ? ChangeAction.Create : ChangeAction.Update,
@@ -203,10 +203,10 @@ internal sealed class AccessResources(ResourceServers servers)
 
     private async Task PlanQuotaAsync(QuotaResource quota, ResourcePlan plan, CancellationToken cancellation)
     {
-        var name = NameOf(quota.Entity);
+        var name = FormatEntity(quota.Entity);
         var before = _quotas.FirstOrDefault(resource => resource.Entity == quota.Entity)?.Limits;
         var changes = quota.Limits.Where(limit => FindOldLimit(limit.Key) != limit.Value).ToDictionary(limit => limit.Key, limit => (double?)limit.Value);
-        foreach (var limit in (before?.Keys ?? []).Except(quota.Limits.Keys).Where(limit => plan.Prunes($"quota {limit} of {name}")))
+        foreach (var limit in (before?.Keys ?? []).Except(quota.Limits.Keys).Where(limit => plan.TryPrune($"quota {limit} of {name}")))
         {
             changes[limit] = null;
         }

@@ -28,9 +28,9 @@ internal sealed class ConnectorResources
     public async Task<IReadOnlyList<ConnectorResource>> ExportAsync(Secrets secrets, CancellationToken cancellation)
     {
         var all = new List<ConnectorResource>();
-        foreach (var (name, (state, settings)) in await ReadAsync(cancellation))
+        foreach (var (name, (state, settings)) in await ReadConnectorsAsync(cancellation))
         {
-            var hidden = await SecretsInAsync(settings, secrets, cancellation);
+            var hidden = await FindSecretSettingsAsync(settings, secrets, cancellation);
             var exportedState = state == Running ? null : state;
             var exportedSettings = settings.ToDictionary(
                 setting => setting.Key,
@@ -43,7 +43,7 @@ internal sealed class ConnectorResources
 
     public async Task PlanAsync(IReadOnlyList<ConnectorResource> wanted, ResourcePlan plan, CancellationToken cancellation)
     {
-        var existing = await ReadAsync(cancellation);
+        var existing = await ReadConnectorsAsync(cancellation);
         foreach (var connector in wanted)
         {
             var name = connector.Name;
@@ -86,12 +86,12 @@ internal sealed class ConnectorResources
     {
         var name = connector.Name;
         var old = before ?? [];
-        var after = old.Where(pair => connector.Settings.ContainsKey(pair.Key) || !plan.Prunes($"setting {pair.Key} of the connector '{name}'"))
+        var after = old.Where(pair => connector.Settings.ContainsKey(pair.Key) || !plan.TryPrune($"setting {pair.Key} of the connector '{name}'"))
             .ToDictionary();
         var earlierErrorCount = plan.Errors.Count;
         foreach (var (key, value) in connector.Settings)
         {
-            if (plan.Has(connector, $"setting {key} of the connector '{name}'", value, old.ContainsKey(key)))
+            if (plan.CheckValueAvailable(connector, $"setting {key} of the connector '{name}'", value, old.ContainsKey(key)))
             {
                 after[key] = value.Text!;
             }
@@ -103,8 +103,8 @@ internal sealed class ConnectorResources
             return;
         }
 
-        var hidden = await SecretsInAsync(after, plan.Secrets, cancellation);
-        hidden.UnionWith(await SecretsInAsync(old, plan.Secrets, cancellation));
+        var hidden = await FindSecretSettingsAsync(after, plan.Secrets, cancellation);
+        hidden.UnionWith(await FindSecretSettingsAsync(old, plan.Secrets, cancellation));
         hidden.UnionWith(connector.Settings.Where(setting => setting.Value.Source is not null).Select(setting => setting.Key));
         var settings = after.ToDictionary(pair => pair.Key, string? (pair) => pair.Value);
         settings["name"] = name;
@@ -114,7 +114,7 @@ internal sealed class ConnectorResources
         }
         else
         {
-            foreach (var problem in await CheckAsync(settings, plan, cancellation))
+            foreach (var problem in await ValidateSettingsAsync(settings, plan, cancellation))
             {
                 Reject(problem);
             }
@@ -123,7 +123,7 @@ internal sealed class ConnectorResources
         var details = changed.ConvertAll(DescribeChange);
         if (before is null)
         {
-            plan.Add(new(ChangeAction.Create, Kind, name, details, stop => CreateAsync(connector, settings, stop)));
+            plan.Add(new(ChangeAction.Create, Kind, name, details, stop => CreateConnectorAsync(connector, settings, stop)));
         }
         else
         {
@@ -150,7 +150,7 @@ internal sealed class ConnectorResources
     }
 
     /// <summary>Creates it in its state, so that a paused connector moves no record.</summary>
-    private Task<JsonNode?> CreateAsync(ConnectorResource connector, Dictionary<string, string?> settings, CancellationToken cancellation)
+    private Task<JsonNode?> CreateConnectorAsync(ConnectorResource connector, Dictionary<string, string?> settings, CancellationToken cancellation)
     {
         var body = new JsonObject
         {
@@ -166,7 +166,7 @@ internal sealed class ConnectorResources
     }
 
     /// <returns>The errors. The worker's warnings become notes of the plan.</returns>
-    private async Task<IEnumerable<string>> CheckAsync(Dictionary<string, string?> settings, ResourcePlan plan, CancellationToken cancellation)
+    private async Task<IEnumerable<string>> ValidateSettingsAsync(Dictionary<string, string?> settings, ResourcePlan plan, CancellationToken cancellation)
     {
         if (settings.GetValueOrDefault(Class) is not { Length: > 0 } plugin)
         {
@@ -203,7 +203,7 @@ internal sealed class ConnectorResources
     }
 
     /// <summary>The connectors by name, with the state that their user has asked for, and their settings without <c>name</c>.</summary>
-    private async Task<Dictionary<string, (string State, Dictionary<string, string> Settings)>> ReadAsync(CancellationToken cancellation)
+    private async Task<Dictionary<string, (string State, Dictionary<string, string> Settings)>> ReadConnectorsAsync(CancellationToken cancellation)
     {
         // Two requests: asked for both at once, workers leave out a connector that has no status yet.
         var all = await _service.GetAsync("connectors?expand=info", cancellation) as JsonObject ?? [];
@@ -225,7 +225,7 @@ internal sealed class ConnectorResources
     }
 
     /// <summary>The names of the settings that hold secrets. Their values are added to <paramref name="secrets"/>.</summary>
-    private async Task<HashSet<string>> SecretsInAsync(Dictionary<string, string> settings, Secrets secrets, CancellationToken cancellation)
+    private async Task<HashSet<string>> FindSecretSettingsAsync(Dictionary<string, string> settings, Secrets secrets, CancellationToken cancellation)
     {
         _secretSettings ??= _worker.CreateSecretSettings();
         var declared = await _secretSettings.FindDeclaredAsync(settings!, cancellation);

@@ -64,7 +64,7 @@ internal sealed class ConnectorTopics(ConnectorResource connector, Dictionary<st
     /// <returns>Why the connector may use further topics; null if all are known.</returns>
     private string? FindReasonUnknown(IReadOnlyList<string>? active)
     {
-        if (SinkKeys.Any(NamesTopics))
+        if (SinkKeys.Any(HasLiteralTopics))
         {
             return null;
         }
@@ -75,7 +75,7 @@ internal sealed class ConnectorTopics(ConnectorResource connector, Dictionary<st
         }
 
         // Any transform may send a record to another topic.
-        var areNamed = SourceKeys.Any(NamesTopics) && _settings.GetValueOrDefault("transforms", "").Length == 0;
+        var areNamed = SourceKeys.Any(HasLiteralTopics) && _settings.GetValueOrDefault("transforms", "").Length == 0;
         var areTracked = IsUnchanged && active.Count > 0;
         if (areNamed || areTracked)
         {
@@ -86,6 +86,6 @@ internal sealed class ConnectorTopics(ConnectorResource connector, Dictionary<st
     }
 
     /// <summary>A placeholder stands for a part of the record, or for a value that only the worker can read.</summary>
-    private bool NamesTopics(string key) =>
+    private bool HasLiteralTopics(string key) =>
         _settings.GetValueOrDefault(key) is { Length: > 0 } value && !value.Contains("${", StringComparison.Ordinal);
 }

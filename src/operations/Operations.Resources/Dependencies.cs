@@ -3,7 +3,7 @@ namespace Milena.Operations.Resources;
 internal static class Dependencies
 {
     /// <summary>The names and all that they need, each after what it needs.</summary>
-    public static List<string> InOrder(IEnumerable<string> names, Func<string, IEnumerable<string>> needs)
+    public static List<string> SortTopologically(IEnumerable<string> names, Func<string, IEnumerable<string>> needs)
     {
         var ordered = new List<string>();
         var seen = new HashSet<string>();

@@ -127,14 +127,14 @@ public sealed class ResourcePlan
     /// <summary>Adds a deletion if the plan prunes.</summary>
     internal void Delete(string kind, string name, string loss, Func<CancellationToken, Task> apply, IReadOnlyList<string>? details = null)
     {
-        if (Prunes($"{kind} {name}"))
+        if (TryPrune($"{kind} {name}"))
         {
             _deletions.Add(new(ChangeAction.Delete, kind, name, details ?? [], apply) { Loss = loss });
         }
     }
 
     /// <summary>Whether to delete something that the file does not name. If not, it is listed as kept.</summary>
-    internal bool Prunes(string what)
+    internal bool TryPrune(string what)
     {
         if (!Options.Prune)
         {
@@ -149,7 +149,7 @@ public sealed class ResourcePlan
     internal void AddNote(string note) => _notes.Add(note);
 
     /// <summary>Whether a value is available. A missing one is an error of the plan, unless the cluster already has a value, which then stays.</summary>
-    internal bool Has(Resource resource, string what, Given value, bool isSet)
+    internal bool CheckValueAvailable(Resource resource, string what, Given value, bool isSet)
     {
         if (value.Text is not null)
         {

@@ -38,7 +38,7 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         if (wanted.Compatibility is { } globalLevel)
         {
             var current = await Schemas.Registry.GetAsync(Compatibility, "", cancellation);
-            changesGlobalLevel = PlanLevel("registry", "", current.InForce, globalLevel);
+            changesGlobalLevel = PlanCompatibilityChange("registry", "", current.InForce, globalLevel);
         }
 
         if (wanted.Schemas is null)
@@ -58,7 +58,7 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         {
             foreach (var version in subject.Versions)
             {
-                await VisitAsync(subject, version, cancellation);
+                await PlanWithDependenciesAsync(subject, version, cancellation);
             }
         }
     }
@@ -73,15 +73,15 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         {
             foreach (var subject in _subjects)
             {
-                var versions = await RegisteredAsync(subject, cancellation);
-                references[subject] = [.. versions.SelectMany(resource => resource.References).Select(link => NameIn(subject, link))];
+                var versions = await GetRegisteredVersionsAsync(subject, cancellation);
+                references[subject] = [.. versions.SelectMany(resource => resource.References).Select(link => ResolveSubjectName(subject, link))];
             }
         }
 
         // A subject that a remaining one refers to stays. The others go after those that refer to them.
         var remaining = _subjects.Except(unusedSubjects).Concat(_targets.Values.SelectMany(targets => targets).Select(target => target.Subject));
-        var needed = Dependencies.InOrder(remaining, GetReferencedSubjects);
-        foreach (var subject in Enumerable.Reverse(Dependencies.InOrder(unusedSubjects, GetReferencedSubjects)).Intersect(unusedSubjects).Except(needed))
+        var needed = Dependencies.SortTopologically(remaining, GetReferencedSubjects);
+        foreach (var subject in Enumerable.Reverse(Dependencies.SortTopologically(unusedSubjects, GetReferencedSubjects)).Intersect(unusedSubjects).Except(needed))
         {
             plan.Delete(
                 "subject",
@@ -94,7 +94,7 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
     }
 
     /// <summary>A reference without a context means that of the subject that has it.</summary>
-    private static string NameIn(string subject, SchemaLink link) => SchemaContexts.Within(SchemaContexts.Of(subject), link.Subject);
+    private static string ResolveSubjectName(string subject, SchemaLink link) => SchemaContexts.Within(SchemaContexts.Of(subject), link.Subject);
 
     private async Task PlanSubjectLevelAsync(SubjectResource subject, bool changesGlobalLevel, CancellationToken cancellation)
     {
@@ -102,7 +102,7 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         var own = subject.Compatibility;
         if (own is null && before.Own is not null)
         {
-            var isPruned = plan.Prunes($"compatibility of the subject '{subject.Name}'");
+            var isPruned = plan.TryPrune($"compatibility of the subject '{subject.Name}'");
             own = isPruned ? null : before.Own;
         }
 
@@ -117,12 +117,12 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
             inherited = (await Schemas.Registry.GetAsync(Compatibility, context, cancellation)).InForce;
         }
 
-        PlanLevel("subject", subject.Name, before.Own, own);
+        PlanCompatibilityChange("subject", subject.Name, before.Own, own);
         var level = own ?? inherited;
         _levels[subject.Name] = (level, IsChanged: level != before.InForce);
     }
 
-    private bool PlanLevel(string kind, string name, string? before, string? after)
+    private bool PlanCompatibilityChange(string kind, string name, string? before, string? after)
     {
         if (before != after)
         {
@@ -137,7 +137,7 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         return before != after;
     }
 
-    private async Task VisitAsync(SubjectResource subject, SchemaResource version, CancellationToken cancellation)
+    private async Task PlanWithDependenciesAsync(SubjectResource subject, SchemaResource version, CancellationToken cancellation)
     {
         if (!_visited.TryAdd(version, false))
         {
@@ -154,14 +154,14 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
             var earlier = subject.Versions.TakeWhile(resource => !ReferenceEquals(resource, version)).ToList();
             foreach (var resource in earlier)
             {
-                await VisitAsync(subject, resource, cancellation);
+                await PlanWithDependenciesAsync(subject, resource, cancellation);
             }
 
-            foreach (var target in await TargetsAsync(subject.Name, version, cancellation))
+            foreach (var target in await ResolveReferencesAsync(subject.Name, version, cancellation))
             {
                 if (!_numbers.ContainsKey(target.Schema))
                 {
-                    await VisitAsync(_wanted[target.Subject], target.Schema, cancellation);
+                    await PlanWithDependenciesAsync(_wanted[target.Subject], target.Schema, cancellation);
                 }
             }
 
@@ -181,7 +181,7 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         var name = subject.Name;
         var exists = _subjects.Contains(subject.Name);
         var isKnown = exists && _targets[version].TrueForAll(target => _numbers.ContainsKey(target.Schema));
-        if (isKnown && await Schemas.FindVersionAsync(name, version, ReferencesOf(version), cancellation) is { } number)
+        if (isKnown && await Schemas.FindVersionAsync(name, version, GetNumberedReferences(version), cancellation) is { } number)
         {
             _numbers[version] = number;
             if (ReferenceEquals(version, subject.Versions[^1]) && (await Schemas.Registry.ListVersionsAsync(name, cancellation)).Max() > number)
@@ -196,12 +196,12 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         var canRegistryCheck = isKnown && pending.Count == 0 && !_levels[name].IsChanged;
         if (canRegistryCheck)
         {
-            problems = [.. await Schemas.CheckAsync(name, version, ReferencesOf(version), cancellation)];
+            problems = [.. await Schemas.CheckAsync(name, version, GetNumberedReferences(version), cancellation)];
         }
         else
         {
-            var registered = await RegisteredAsync(name, cancellation);
-            problems = await CheckHereAsync(name, version, [.. registered, .. pending], cancellation);
+            var registered = await GetRegisteredVersionsAsync(name, cancellation);
+            problems = await CheckCompatibilityLocallyAsync(name, version, [.. registered, .. pending], cancellation);
         }
 
         // An exported history may have been registered under another level. No client depends on a subject that does not exist yet.
@@ -228,7 +228,7 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
     }
 
     private async Task RegisterAsync(string subject, SchemaResource version, CancellationToken cancellation) =>
-        _numbers[version] = await Schemas.RegisterAsync(subject, version, ReferencesOf(version), cancellation);
+        _numbers[version] = await Schemas.RegisterAsync(subject, version, GetNumberedReferences(version), cancellation);
 
     private async Task RegisterUncheckedAsync(string subject, SchemaResource version, CancellationToken cancellation)
     {
@@ -244,10 +244,10 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         }
     }
 
-    private List<SchemaReference> ReferencesOf(SchemaResource version) =>
+    private List<SchemaReference> GetNumberedReferences(SchemaResource version) =>
         _targets[version].ConvertAll(target => new SchemaReference(target.Link.Name, target.Link.Subject, _numbers[target.Schema]));
 
-    private async Task<List<string>> CheckHereAsync(
+    private async Task<List<string>> CheckCompatibilityLocallyAsync(
         string subject, SchemaResource version, List<SchemaResource> before, CancellationToken cancellation)
     {
         var level = _levels[subject].Level;
@@ -279,12 +279,12 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         async Task<ParsedSchema> ParseAsync(SchemaResource candidate) => ParsedSchema.Parse(
             Enum.Parse<SchemaFormat>(candidate.Type, ignoreCase: true),
             candidate.Text,
-            await TextsAsync(subject, candidate, new(ReferenceEqualityComparer.Instance), cancellation),
+            await LoadReferencedSchemasAsync(subject, candidate, new(ReferenceEqualityComparer.Instance), cancellation),
             isRegistered: candidate.Line == 0);
     }
 
     /// <param name="known">The versions that were met. Null stands for one whose references are being followed.</param>
-    private async Task<List<ReferencedSchema>> TextsAsync(
+    private async Task<List<ReferencedSchema>> LoadReferencedSchemasAsync(
         string subject, SchemaResource version, Dictionary<SchemaResource, List<ReferencedSchema>?> known, CancellationToken cancellation)
     {
         if (!known.TryAdd(version, null))
@@ -293,9 +293,9 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         }
 
         var texts = new List<ReferencedSchema>();
-        foreach (var target in await TargetsAsync(subject, version, cancellation))
+        foreach (var target in await ResolveReferencesAsync(subject, version, cancellation))
         {
-            texts.Add(new(target.Link.Name, target.Schema.Text, await TextsAsync(target.Subject, target.Schema, known, cancellation)));
+            texts.Add(new(target.Link.Name, target.Schema.Text, await LoadReferencedSchemasAsync(target.Subject, target.Schema, known, cancellation)));
         }
 
         known[version] = texts;
@@ -303,7 +303,7 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
     }
 
     /// <summary>Finds what references mean. Numbers differ between registries, so a version of the file with that number goes first.</summary>
-    private async Task<List<Target>> TargetsAsync(string subject, SchemaResource version, CancellationToken cancellation)
+    private async Task<List<Target>> ResolveReferencesAsync(string subject, SchemaResource version, CancellationToken cancellation)
     {
         if (_targets.TryGetValue(version, out var known))
         {
@@ -313,10 +313,10 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         var targets = new List<Target>();
         foreach (var link in version.References)
         {
-            var name = NameIn(subject, link);
+            var name = ResolveSubjectName(subject, link);
             var inFile = version.Line == 0 ? [] : _wanted.GetValueOrDefault(name)?.Versions ?? [];
             var schema = FindByNumber(inFile, link)
-                ?? FindByNumber(await RegisteredAsync(name, cancellation), link)
+                ?? FindByNumber(await GetRegisteredVersionsAsync(name, cancellation), link)
                 ?? FindByPosition(name, inFile, link)
                 ?? throw new InvalidSchemaException($"Neither the file nor the registry has the version of '{name}' that it refers to.");
             targets.Add(new(link, name, schema));
@@ -341,7 +341,7 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         return version is { Number: null } ? version : null;
     }
 
-    private async Task<List<SchemaResource>> RegisteredAsync(string subject, CancellationToken cancellation)
+    private async Task<List<SchemaResource>> GetRegisteredVersionsAsync(string subject, CancellationToken cancellation)
     {
         if (!_registered.TryGetValue(subject, out var versions))
         {

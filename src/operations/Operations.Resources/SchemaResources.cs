@@ -29,7 +29,7 @@ internal sealed class SchemaResources(HttpClient http)
         async Task<string?> ReadCompatibilityAsync(string subject)
         {
             var path = subject.Length == 0 ? "config" : $"config/{Encode(subject)}";
-            var settings = await FindAsync(HttpMethod.Get, path, null, cancellation);
+            var settings = await SendAllowingNotFoundAsync(HttpMethod.Get, path, null, cancellation);
             var others = (settings as JsonObject ?? []).Select(pair => pair.Key).Except([RegistrySetting.Compatibility.Responded]).ToList();
             if (others.Count > 0)
             {
@@ -69,14 +69,14 @@ internal sealed class SchemaResources(HttpClient http)
     /// <returns>The number of the version that has this schema; null if none has.</returns>
     public async Task<int?> FindVersionAsync(
         string subject, SchemaResource schema, IReadOnlyList<SchemaReference> references, CancellationToken cancellation) =>
-        (int?)(await FindAsync(HttpMethod.Post, $"subjects/{Encode(subject)}", Body(schema, references), cancellation))?["version"];
+        (int?)(await SendAllowingNotFoundAsync(HttpMethod.Post, $"subjects/{Encode(subject)}", CreateRequestBody(schema, references), cancellation))?["version"];
 
     /// <returns>Why the registry would not take the schema; empty if it would.</returns>
     public async Task<IEnumerable<string>> CheckAsync(
         string subject, SchemaResource schema, IReadOnlyList<SchemaReference> references, CancellationToken cancellation)
     {
         var path = $"compatibility/subjects/{Encode(subject)}/versions?verbose=true";
-        var response = (await _service.SendAsync(HttpMethod.Post, path, Body(schema, references), cancellation))!;
+        var response = (await _service.SendAsync(HttpMethod.Post, path, CreateRequestBody(schema, references), cancellation))!;
         if ((bool)response["is_compatible"]!)
         {
             return [];
@@ -91,13 +91,13 @@ internal sealed class SchemaResources(HttpClient http)
         string subject, SchemaResource schema, IReadOnlyList<SchemaReference> references, CancellationToken cancellation)
     {
         var path = $"subjects/{Encode(subject)}/versions";
-        var response = await _service.SendAsync(HttpMethod.Post, path, Body(schema, references), cancellation);
+        var response = await _service.SendAsync(HttpMethod.Post, path, CreateRequestBody(schema, references), cancellation);
         return (int?)response?["version"]
             ?? await FindVersionAsync(subject, schema, references, cancellation)
             ?? throw new ServiceException(404, $"The registry does not find the schema that it has taken for '{subject}'.");
     }
 
-    private static JsonObject Body(SchemaResource schema, IReadOnlyList<SchemaReference> references)
+    private static JsonObject CreateRequestBody(SchemaResource schema, IReadOnlyList<SchemaReference> references)
     {
         var body = SubjectRegistry.Body(schema.Type, schema.Text, references);
         if (schema.Metadata is not null)
@@ -115,7 +115,7 @@ internal sealed class SchemaResources(HttpClient http)
 
     private static string Encode(string text) => Uri.EscapeDataString(text);
 
-    private async Task<JsonNode?> FindAsync(HttpMethod method, string path, JsonNode? body, CancellationToken cancellation)
+    private async Task<JsonNode?> SendAllowingNotFoundAsync(HttpMethod method, string path, JsonNode? body, CancellationToken cancellation)
     {
         try
         {

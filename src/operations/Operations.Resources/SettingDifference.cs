@@ -6,7 +6,7 @@ namespace Milena.Operations.Resources;
 /// <summary>How the settings of a topic, a group or all brokers differ from those of a file.</summary>
 internal sealed class SettingDifference
 {
-    private static readonly string[] Limits = ["retention.ms", "retention.bytes"];
+    private static readonly string[] RetentionLimits = ["retention.ms", "retention.bytes"];
 
     private readonly List<string> _risks = [];
 
@@ -18,11 +18,11 @@ internal sealed class SettingDifference
         IReadOnlyDictionary<string, ConfigEntry> current,
         ResourcePlan plan)
     {
-        var own = OwnOf(owner, current).ToDictionary(setting => setting.Name);
+        var own = SelectOwnSettings(owner, current).ToDictionary(setting => setting.Name);
         foreach (var (name, value) in wanted)
         {
-            var before = current.GetValueOrDefault(name) is { } entry && entry.Source == SourceOf(owner) ? entry : null;
-            if (!plan.Has(resource, $"setting {name} of {owner}", value, isSet: before is not null))
+            var before = current.GetValueOrDefault(name) is { } entry && entry.Source == GetConfigSource(owner) ? entry : null;
+            if (!plan.CheckValueAvailable(resource, $"setting {name} of {owner}", value, isSet: before is not null))
             {
                 continue;
             }
@@ -36,7 +36,7 @@ internal sealed class SettingDifference
             plan.Secrets.Add(isSecret ? value.Text : null);
             Changes.Add(ConfigChange.Set(name, value.Text!));
             Details.Add($"{name}: {DescribeChange(before, value, isSecret)}");
-            Evaluate(owner, name, current.GetValueOrDefault(name), value.Text);
+            RecordDataLossRisk(owner, name, current.GetValueOrDefault(name), value.Text);
         }
 
         // The controller makes this setting by itself, and refuses to remove it.
@@ -45,11 +45,11 @@ internal sealed class SettingDifference
             own.Remove("min.insync.replicas");
         }
 
-        foreach (var (name, before) in own.Where(setting => !wanted.ContainsKey(setting.Key) && plan.Prunes($"setting {setting.Key} of {owner}")))
+        foreach (var (name, before) in own.Where(setting => !wanted.ContainsKey(setting.Key) && plan.TryPrune($"setting {setting.Key} of {owner}")))
         {
             Changes.Add(ConfigChange.Reset(name));
-            Details.Add($"{name}: {GivenOf(before)} -> (default)");
-            Evaluate(owner, name, before, null);
+            Details.Add($"{name}: {ToExportedValue(before)} -> (default)");
+            RecordDataLossRisk(owner, name, before, null);
         }
     }
 
@@ -61,11 +61,11 @@ internal sealed class SettingDifference
     public string? Loss => _risks.Count == 0 ? null : $"The change of {string.Join(" and ", _risks)} may delete records.";
 
     public static Dictionary<string, Given> Export(ConfigResource owner, IReadOnlyDictionary<string, ConfigEntry> settings) =>
-        OwnOf(owner, settings).ToDictionary(setting => setting.Name, GivenOf);
+        SelectOwnSettings(owner, settings).ToDictionary(setting => setting.Name, ToExportedValue);
 
     /// <summary>Brokers hide sensitive values, so these cannot be compared, and are set again only on request.</summary>
     private static bool IsUpToDate(ConfigEntry setting, string value, PlanOptions options) =>
-        setting.IsSensitive ? !options.RenewsSecrets : AreSame(setting, value);
+        setting.IsSensitive ? !options.RenewsSecrets : HasValue(setting, value);
 
     private static string DescribeChange(ConfigEntry? before, Given value, bool isSecret)
     {
@@ -77,15 +77,15 @@ internal sealed class SettingDifference
         return before is null ? value.ToString() : $"{Secrets.Quoted(before.Value)} -> {value}";
     }
 
-    private static Given GivenOf(ConfigEntry setting) =>
+    private static Given ToExportedValue(ConfigEntry setting) =>
         setting.IsSensitive || Secrets.IsSecret(setting.Name, setting.Value ?? "") ? Given.Withheld : new Given(setting.Value ?? "");
 
     /// <summary>Leaves out the lists of throttled replicas: they belong to a reassignment that runs, and name this cluster's brokers.</summary>
-    private static IEnumerable<ConfigEntry> OwnOf(ConfigResource owner, IReadOnlyDictionary<string, ConfigEntry> settings) => settings.Values
-        .Where(setting => setting.Source == SourceOf(owner) && !setting.Name.EndsWith(".throttled.replicas", StringComparison.Ordinal))
+    private static IEnumerable<ConfigEntry> SelectOwnSettings(ConfigResource owner, IReadOnlyDictionary<string, ConfigEntry> settings) => settings.Values
+        .Where(setting => setting.Source == GetConfigSource(owner) && !setting.Name.EndsWith(".throttled.replicas", StringComparison.Ordinal))
         .OrderBy(setting => setting.Name, StringComparer.Ordinal);
 
-    private static ConfigSource SourceOf(ConfigResource owner) => owner.Type switch
+    private static ConfigSource GetConfigSource(ConfigResource owner) => owner.Type switch
     {
         ConfigResourceType.Topic => ConfigSource.Topic,
         ConfigResourceType.Group => ConfigSource.Group,
@@ -93,9 +93,9 @@ internal sealed class SettingDifference
     };
 
     /// <summary>Brokers report a value as they have parsed it: <c>0.50</c> comes back as <c>0.5</c>.</summary>
-    private static bool AreSame(ConfigEntry setting, string value) => Parsed(setting.Type, setting.Value ?? "").Equals(Parsed(setting.Type, value));
+    private static bool HasValue(ConfigEntry setting, string value) => ParseValue(setting.Type, setting.Value ?? "").Equals(ParseValue(setting.Type, value));
 
-    private static object Parsed(ConfigType type, string text) => type switch
+    private static object ParseValue(ConfigType type, string text) => type switch
     {
         ConfigType.Boolean when bool.TryParse(text, out var flag) => flag,
         ConfigType.Short or ConfigType.Int or ConfigType.Long when long.TryParse(text, CultureInfo.InvariantCulture, out var whole) => whole,
@@ -105,7 +105,7 @@ internal sealed class SettingDifference
     };
 
     /// <summary>A negative limit means unlimited.</summary>
-    private static long? LimitIn(string? text)
+    private static long? ParseLimit(string? text)
     {
         if (!long.TryParse(text, CultureInfo.InvariantCulture, out var limit))
         {
@@ -128,17 +128,17 @@ internal sealed class SettingDifference
 
     /// <param name="before">The value in force; null where it is not known.</param>
     /// <param name="after">Null for the default.</param>
-    private void Evaluate(ConfigResource owner, string name, ConfigEntry? before, string? after)
+    private void RecordDataLossRisk(ConfigResource owner, string name, ConfigEntry? before, string? after)
     {
         const string BrokerPrefix = "log.";
         var hasBrokerPrefix = owner == ConfigResource.AllBrokers && name.StartsWith(BrokerPrefix, StringComparison.Ordinal);
         var topicSetting = hasBrokerPrefix ? name[BrokerPrefix.Length..] : name;
         var isRisk = topicSetting switch
         {
-            _ when Limits.Contains(topicSetting) => MayLowerLimit(LimitIn(before?.Value), LimitIn(after)),
+            _ when RetentionLimits.Contains(topicSetting) => MayLowerLimit(ParseLimit(before?.Value), ParseLimit(after)),
             "cleanup.policy" => after is null || SplitPolicies(after).Except(SplitPolicies(before?.Value ?? "delete")).Any(),
             "remote.log.delete.on.disable" => after is not null && !string.Equals(after.Trim(), "false", StringComparison.OrdinalIgnoreCase),
-            "remote.storage.enable" => before?.Value == "true" && (after is null || !AreSame(before, after)),
+            "remote.storage.enable" => before?.Value == "true" && (after is null || !HasValue(before, after)),
             _ => false,
         };
         if (isRisk)

@@ -65,8 +65,8 @@ internal sealed partial class SqlDefinition
             ["CREATE", "MATERIALIZED", "VIEW", var name, _, ..] => (View, name),
             ["ALTER", "STREAM" or "TABLE", var name, _, ..] => (Alter, name),
             ["INSERT", "INTO", var name, "SELECT" or "WITH", ..] => (Insert, name),
-            ["SET", ['\'', _, ..] name, "=", ['\'', _, ..]] => (Set, Unquoted(name)),
-            ["UNSET", ['\'', _, ..] name] => (Unset, Unquoted(name)),
+            ["SET", ['\'', _, ..] name, "=", ['\'', _, ..]] => (Set, Unquote(name)),
+            ["UNSET", ['\'', _, ..] name] => (Unset, Unquote(name)),
             _ => ("", ""),
         };
 
@@ -88,7 +88,7 @@ internal sealed partial class SqlDefinition
     public bool IsSource => Kind is "stream" or "table" or View;
 
     /// <summary>Of a <c>SET</c>.</summary>
-    public string Value => Unquoted(_words[^1]);
+    public string Value => Unquote(_words[^1]);
 
     /// <summary>The streams and tables that it selects from.</summary>
     public IEnumerable<string> Reads
@@ -141,7 +141,7 @@ internal sealed partial class SqlDefinition
     public bool Mentions(string name) => _words.Contains(name);
 
     /// <summary>Ignores comments, blanks, the case of words, other names of the same type, <c>OR REPLACE</c> and <c>IF NOT EXISTS</c>.</summary>
-    public bool IsSameAs(SqlDefinition other) => _words.Select(Plain).SequenceEqual(other._words.Select(Plain));
+    public bool IsSameAs(SqlDefinition other) => _words.Select(NormalizeTypeName).SequenceEqual(other._words.Select(NormalizeTypeName));
 
     /// <summary>Keeps string literals, unquotes quoted identifiers, and converts other words to upper case.</summary>
     private static string NormalizeWord(string token) => token[0] switch
@@ -152,14 +152,14 @@ internal sealed partial class SqlDefinition
         _ => token.ToUpperInvariant(),
     };
 
-    private static string Plain(string word) => word switch
+    private static string NormalizeTypeName(string word) => word switch
     {
         "VARCHAR" => "STRING",
         "INT" => "INTEGER",
         _ => word,
     };
 
-    private static string Unquoted(string text) => text[1..^1].Replace("''", "'", StringComparison.Ordinal);
+    private static string Unquote(string text) => text[1..^1].Replace("''", "'", StringComparison.Ordinal);
 
     [GeneratedRegex("""(?<comment>--.*|/\*[\s\S]*?\*/)|('[^']*')+|(`[^`]*`)+|("[^"]*")+|[\w@$]+|\S""")]
     private static partial Regex Word();

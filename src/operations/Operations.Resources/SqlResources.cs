@@ -15,7 +15,7 @@ internal sealed class SqlResources(ResourceServers servers)
     public async Task<IReadOnlyList<SqlResource>> ExportAsync(Action<string> note, CancellationToken cancellation)
     {
         var statements = new List<string>();
-        foreach (var existing in await ReadAsync(cancellation))
+        foreach (var existing in await ReadDeployedStatementsAsync(cancellation))
         {
             if (existing is { Definition.IsSource: true, Query: null } && existing.Definition.Reads.Any())
             {
@@ -42,13 +42,13 @@ internal sealed class SqlResources(ResourceServers servers)
     public async Task PlanAsync(
         IReadOnlyList<SqlResource> file, IReadOnlyDictionary<string, int> topics, ResourcePlan plan, CancellationToken cancellation)
     {
-        var existing = await ReadAsync(cancellation);
-        var wanted = Read(file, plan);
+        var existing = await ReadDeployedStatementsAsync(cancellation);
+        var wanted = ParseSteps(file, plan);
         var strays = existing.FindAll(deployed => deployed.Definition.Kind != SqlDefinition.Alter
-            && !wanted.Exists(other => Names(other.Definition, deployed)));
+            && !wanted.Exists(other => IsSameObject(other.Definition, deployed)));
         foreach (var step in wanted)
         {
-            Plan(step, existing, strays, plan);
+            PlanStep(step, existing, strays, plan);
         }
 
         await CheckSettingsAsync(plan, cancellation);
@@ -66,12 +66,12 @@ internal sealed class SqlResources(ResourceServers servers)
             }
 
             var statement = FormatDrop(stray);
-            plan.Delete(kind, name, DescribeLoss(stray), stop => RunAsync(statement, [], stop), [statement]);
+            plan.Delete(kind, name, DescribeLoss(stray), stop => ExecuteStatementAsync(statement, [], stop), [statement]);
         }
 
         if (_steps.Count > 0 && plan.Options.DryRun is { } dryRun)
         {
-            RunDry(dryRun, existing, topics, plan);
+            ValidateWithDryRun(dryRun, existing, topics, plan);
         }
     }
 
@@ -88,9 +88,9 @@ internal sealed class SqlResources(ResourceServers servers)
         var name = existing.Definition.Name;
         return kind switch
         {
-            SqlDefinition.Insert => Terminate(existing),
+            SqlDefinition.Insert => FormatTerminate(existing),
             SqlDefinition.View => $"DROP MATERIALIZED VIEW \"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\";",
-            _ => $"DROP {kind.ToUpperInvariant()} {Quoted(name)};",
+            _ => $"DROP {kind.ToUpperInvariant()} {QuoteIdentifier(name)};",
         };
     }
 
@@ -101,19 +101,19 @@ internal sealed class SqlResources(ResourceServers servers)
         _ => "Its query ends, and loses its state and its position.",
     };
 
-    private static string Quoted(string name) => $"`{name.Replace("`", "``", StringComparison.Ordinal)}`";
+    private static string QuoteIdentifier(string name) => $"`{name.Replace("`", "``", StringComparison.Ordinal)}`";
 
-    private static string Terminate(Existing query) => $"TERMINATE {Quoted(query.Query!.Id)};";
+    private static string FormatTerminate(Existing query) => $"TERMINATE {QuoteIdentifier(query.Query!.Id)};";
 
     /// <summary>Whether a statement is about something that exists. An <c>INSERT INTO</c> has no name but its text.</summary>
-    private static bool Names(SqlDefinition wanted, Existing existing) => existing.Definition switch
+    private static bool IsSameObject(SqlDefinition wanted, Existing existing) => existing.Definition switch
     {
         { IsSource: true } source => wanted.IsSource && wanted.Name == source.Name,
         { Kind: SqlDefinition.Type } type => wanted.Kind == SqlDefinition.Type && wanted.Name == type.Name,
         var other => wanted.IsSameAs(other),
     };
 
-    private static List<Step> Read(IReadOnlyList<SqlResource> file, ResourcePlan plan)
+    private static List<Step> ParseSteps(IReadOnlyList<SqlResource> file, ResourcePlan plan)
     {
         var wanted = new List<Step>();
         var settings = new Dictionary<string, string>();
@@ -135,7 +135,7 @@ internal sealed class SqlResources(ResourceServers servers)
                     "This statement defines nothing that stays. A file takes CREATE STREAM, TABLE, MATERIALIZED VIEW and TYPE, "
                         + "ALTER STREAM and TABLE, INSERT INTO with SELECT, SET and UNSET.");
             }
-            else if (wanted.Find(step => Names(definition, new Existing(step.Definition, null))) is { } first)
+            else if (wanted.Find(step => IsSameObject(definition, new Existing(step.Definition, null))) is { } first)
             {
                 plan.Reject(resource, $"Line {first.Resource.Line} already defines this for {definition.Name}.");
             }
@@ -148,11 +148,11 @@ internal sealed class SqlResources(ResourceServers servers)
         return wanted;
     }
 
-    private void Plan(Step step, List<Existing> existing, List<Existing> strays, ResourcePlan plan)
+    private void PlanStep(Step step, List<Existing> existing, List<Existing> strays, ResourcePlan plan)
     {
         var wanted = step.Definition;
         var name = step.Definition.Name;
-        var before = existing.Find(deployed => Names(wanted, deployed));
+        var before = existing.Find(deployed => IsSameObject(wanted, deployed));
         if (before is null)
         {
             PlanNewStatement(step, strays, plan);
@@ -174,7 +174,7 @@ internal sealed class SqlResources(ResourceServers servers)
         }
         else
         {
-            Add(ChangeAction.Update, wanted.Kind, step with { Definition = new(wanted.Replacing) }, plan, before.Definition.Text);
+            AddStep(ChangeAction.Update, wanted.Kind, step with { Definition = new(wanted.Replacing) }, plan, before.Definition.Text);
         }
     }
 
@@ -183,7 +183,7 @@ internal sealed class SqlResources(ResourceServers servers)
         var kind = step.Definition.Kind;
         if (kind == SqlDefinition.Alter)
         {
-            Add(ChangeAction.Update, "columns of", step, plan);
+            AddStep(ChangeAction.Update, "columns of", step, plan);
             return;
         }
 
@@ -192,7 +192,7 @@ internal sealed class SqlResources(ResourceServers servers)
             TerminateReplacedInserts(step, strays, plan);
         }
 
-        Add(ChangeAction.Create, kind, step, plan);
+        AddStep(ChangeAction.Create, kind, step, plan);
     }
 
     /// <summary>An edited INSERT INTO is a new query. Beside the old one, it would write each record again.</summary>
@@ -210,14 +210,14 @@ internal sealed class SqlResources(ResourceServers servers)
             }
 
             strays.Remove(old);
-            plan.Add(new(ChangeAction.Delete, wanted.Kind, name, [Terminate(old)], stop => RunAsync(Terminate(old), [], stop))
+            plan.Add(new(ChangeAction.Delete, wanted.Kind, name, [FormatTerminate(old)], stop => ExecuteStatementAsync(FormatTerminate(old), [], stop))
             {
                 Loss = "Its position is lost: the query that follows it begins as a new one does.",
             });
         }
     }
 
-    private void Add(ChangeAction action, string kind, Step step, ResourcePlan plan, string? before = null)
+    private void AddStep(ChangeAction action, string kind, Step step, ResourcePlan plan, string? before = null)
     {
         var text = step.Definition.Text;
         _steps.Add(step);
@@ -226,7 +226,7 @@ internal sealed class SqlResources(ResourceServers servers)
             kind,
             step.Definition.Name,
             before is null ? [.. PrefixLines("", text)] : [.. PrefixLines("was: ", before), .. PrefixLines("now: ", text)],
-            stop => RunAsync(text, step.Settings, stop)));
+            stop => ExecuteStatementAsync(text, step.Settings, stop)));
 
         static IEnumerable<string> PrefixLines(string prefix, string text) => text.ReplaceLineEndings("\n").Split('\n').Select(line => prefix + line);
     }
@@ -281,7 +281,7 @@ internal sealed class SqlResources(ResourceServers servers)
     }
 
     /// <summary>Runs the existing statements, and then the new ones, without a cluster.</summary>
-    private void RunDry(SqlDryRun dryRun, List<Existing> existing, IReadOnlyDictionary<string, int> topics, ResourcePlan plan)
+    private void ValidateWithDryRun(SqlDryRun dryRun, List<Existing> existing, IReadOnlyDictionary<string, int> topics, ResourcePlan plan)
     {
         List<SqlDefinition> all = [.. existing.Select(deployed => deployed.Definition), .. _steps.Select(step => step.Definition)];
         var errors = dryRun(topics, all.ConvertAll(sql => sql.Text));
@@ -322,7 +322,7 @@ internal sealed class SqlResources(ResourceServers servers)
         return lacksFunction || lacksSetting || lacksSchema;
     }
 
-    private async Task RunAsync(string statement, Dictionary<string, string> settings, CancellationToken cancellation)
+    private async Task ExecuteStatementAsync(string statement, Dictionary<string, string> settings, CancellationToken cancellation)
     {
         using var sql = new SqlClient(servers.Sql());
         var configured = settings.Aggregate(sql, (client, setting) => client.With(setting.Key, setting.Value));
@@ -330,7 +330,7 @@ internal sealed class SqlResources(ResourceServers servers)
     }
 
     /// <summary>The statements that make what the server has, each after those that it needs.</summary>
-    private async Task<List<Existing>> ReadAsync(CancellationToken cancellation)
+    private async Task<List<Existing>> ReadDeployedStatementsAsync(CancellationToken cancellation)
     {
         using var sql = new SqlClient(servers.Sql());
         var catalog = await SqlCatalog.LoadAsync(sql, cancellation);
@@ -341,7 +341,7 @@ internal sealed class SqlResources(ResourceServers servers)
             source => source.Name,
             source => SqlScript.Split(source.Statement).Select(statement => ToExisting(statement.Text, source.Topic)).ToList());
         var ordered =
-            Dependencies.InOrder(sources.Keys, name => sources[name].SelectMany(existing => existing.Definition.Reads).Where(sources.ContainsKey));
+            Dependencies.SortTopologically(sources.Keys, name => sources[name].SelectMany(existing => existing.Definition.Reads).Where(sources.ContainsKey));
         return [.. types, .. ordered.SelectMany(name => sources[name]), .. queries.Where(query => query.Definition.Kind == SqlDefinition.Insert)];
 
         Existing ToExisting(string statement, string? topic)

@@ -11,17 +11,17 @@ internal sealed partial class TopicResources(ResourceServers servers)
 {
     private const string Kind = "topic";
 
-    private static readonly string[] OfWorkers = ["connect-configs", "connect-offsets", "connect-status"];
+    private static readonly string[] DefaultWorkerTopics = ["connect-configs", "connect-offsets", "connect-status"];
 
     public async Task<IReadOnlyList<TopicResource>> ExportAsync(CancellationToken cancellation)
     {
-        var names = (await ListOwnAsync(cancellation)).ConvertAll(topic => topic.Name);
+        var names = (await ListUserTopicsAsync(cancellation)).ConvertAll(topic => topic.Name);
         var described = await servers.Admin.DescribeTopicsAsync(names, cancellation: cancellation);
-        var settings = await SettingsOfAsync(names, cancellation);
+        var settings = await ReadSettingsAsync(names, cancellation);
         return names.ConvertAll(name => new TopicResource(
             name,
             described[name].Partitions.Count,
-            ReplicasOf(described[name]),
+            GetReplicationFactor(described[name]),
             SettingDifference.Export(ConfigResource.Topic(name), settings[name])));
     }
 
@@ -32,7 +32,7 @@ internal sealed partial class TopicResources(ResourceServers servers)
         var names = (await admin.ListTopicsAsync(includeInternal: true, cancellation)).Select(topic => topic.Name);
         var existing = (await admin.DescribeTopicsAsync(names, cancellation: cancellation)).Values;
         var partitions = existing.ToDictionary(topic => topic.Key, topic => topic.Value.Partitions.Count);
-        var settings = await SettingsOfAsync([.. wanted.Select(topic => topic.Name).Where(existing.ContainsKey)], cancellation);
+        var settings = await ReadSettingsAsync([.. wanted.Select(topic => topic.Name).Where(existing.ContainsKey)], cancellation);
         var created = new List<NewTopic>();
         var grown = new List<NewPartitions>();
         var altered = new Dictionary<ConfigResource, IReadOnlyCollection<ConfigChange>>();
@@ -42,7 +42,7 @@ internal sealed partial class TopicResources(ResourceServers servers)
             var difference = new SettingDifference(topic, owner, topic.Settings, settings.GetValueOrDefault(topic.Name) ?? [], plan);
             if (!existing.TryGetValue(topic.Name, out var before))
             {
-                created.Add(Create(topic, difference, plan));
+                created.Add(PlanCreation(topic, difference, plan));
                 continue;
             }
 
@@ -57,7 +57,7 @@ internal sealed partial class TopicResources(ResourceServers servers)
                     });
             }
 
-            if (Grows(topic, before, plan) is { } total)
+            if (PlanPartitionIncrease(topic, before, plan) is { } total)
             {
                 grown.Add(new NewPartitions(topic.Name, total));
                 partitions[topic.Name] = total;
@@ -98,7 +98,7 @@ internal sealed partial class TopicResources(ResourceServers servers)
 
     public async Task PruneAsync(IReadOnlyList<TopicResource> wanted, ResourcePlan plan, CancellationToken cancellation)
     {
-        var others = (await ListOwnAsync(cancellation)).ExceptBy(wanted.Select(topic => topic.Name), topic => topic.Name);
+        var others = (await ListUserTopicsAsync(cancellation)).ExceptBy(wanted.Select(topic => topic.Name), topic => topic.Name);
         foreach (var topic in others.Where(topic => !plan.UsedTopics.Contains(topic.Name)))
         {
             plan.Delete(Kind, topic.Name, "All its records are deleted.", stop => DeleteTopicAsync(topic, stop));
@@ -117,9 +117,9 @@ internal sealed partial class TopicResources(ResourceServers servers)
     }
 
     /// <summary>A partition that moves has more replicas for a while.</summary>
-    private static int ReplicasOf(TopicDescription topic) => topic.Partitions.Min(partition => partition.Replicas.Count);
+    private static int GetReplicationFactor(TopicDescription topic) => topic.Partitions.Min(partition => partition.Replicas.Count);
 
-    private NewTopic Create(TopicResource topic, SettingDifference settings, ResourcePlan plan)
+    private NewTopic PlanCreation(TopicResource topic, SettingDifference settings, ResourcePlan plan)
     {
         var created = new NewTopic(topic.Name, topic.Partitions, topic.Replicas)
         {
@@ -137,15 +137,15 @@ internal sealed partial class TopicResources(ResourceServers servers)
     }
 
     /// <returns>The new number of partitions; null if it stays.</returns>
-    private int? Grows(TopicResource topic, TopicDescription before, ResourcePlan plan)
+    private int? PlanPartitionIncrease(TopicResource topic, TopicDescription before, ResourcePlan plan)
     {
         var name = topic.Name;
         var count = before.Partitions.Count;
-        if (topic.Replicas is { } replicas && replicas != ReplicasOf(before))
+        if (topic.Replicas is { } replicas && replicas != GetReplicationFactor(before))
         {
             plan.Reject(
                 topic,
-                $"The topic '{name}' has a replication factor of {ReplicasOf(before)}, not {replicas}. "
+                $"The topic '{name}' has a replication factor of {GetReplicationFactor(before)}, not {replicas}. "
                     + "Changing it copies records: use 'milena partition reassign' first.");
         }
 
@@ -169,32 +169,32 @@ internal sealed partial class TopicResources(ResourceServers servers)
     }
 
     /// <summary>The topics of users. Those in which brokers and services keep their state are neither exported nor pruned.</summary>
-    private async Task<List<TopicListing>> ListOwnAsync(CancellationToken cancellation)
+    private async Task<List<TopicListing>> ListUserTopicsAsync(CancellationToken cancellation)
     {
         var auditTopics = (await servers.Admin.ListPoliciesAsync(cancellation)).Select(entry => entry.Policy.AuditTopic).ToList();
         var topics = (await servers.Admin.ListTopicsAsync(cancellation: cancellation))
             .Where(topic => !IsServiceTopic(topic.Name) && !auditTopics.Contains(topic.Name))
             .OrderBy(topic => topic.Name, StringComparer.Ordinal)
             .ToList();
-        var workerTopics = await FindThoseOfWorkersAsync(topics.Select(topic => topic.Name), cancellation);
+        var workerTopics = await FindWorkerTopicsAsync(topics.Select(topic => topic.Name), cancellation);
         return topics.FindAll(topic => !workerTopics.Contains(topic.Name));
     }
 
     private static bool IsServiceTopic(string name) =>
-        name.StartsWith('_') || OfWorkers.Contains(name) || name.EndsWith("ksql_processing_log", StringComparison.Ordinal);
+        name.StartsWith('_') || DefaultWorkerTopics.Contains(name) || name.EndsWith("ksql_processing_log", StringComparison.Ordinal);
 
     /// <summary>
     /// Workers do not tell the names of their topics. They are taken to be three compacted ones whose names differ only in the word for their job,
     /// such as <c>docker-connect-configs</c>, <c>docker-connect-offsets</c> and <c>docker-connect-status</c>.
     /// </summary>
-    private async Task<HashSet<string>> FindThoseOfWorkersAsync(IEnumerable<string> topics, CancellationToken cancellation)
+    private async Task<HashSet<string>> FindWorkerTopicsAsync(IEnumerable<string> topics, CancellationToken cancellation)
     {
         var families = topics.Select(name => (Name: name, Word: JobInName().Match(name))).Where(entry => entry.Word.Success)
             .GroupBy(entry => entry.Name.Remove(entry.Word.Index, entry.Word.Length))
-            .Where(family => family.DistinctBy(entry => entry.Word.Groups["job"].Value).Count() == OfWorkers.Length)
+            .Where(family => family.DistinctBy(entry => entry.Word.Groups["job"].Value).Count() == DefaultWorkerTopics.Length)
             .Select(family => family.Select(entry => entry.Name).ToList())
             .ToList();
-        var settings = await SettingsOfAsync([.. families.SelectMany(family => family)], cancellation);
+        var settings = await ReadSettingsAsync([.. families.SelectMany(family => family)], cancellation);
         return
         [
             .. families.Where(family => family.TrueForAll(name => settings[name].GetValueOrDefault("cleanup.policy")?.Value == "compact"))
@@ -206,7 +206,7 @@ internal sealed partial class TopicResources(ResourceServers servers)
     private static partial Regex JobInName();
 
     /// <summary>All settings by topic, with the note, which brokers report only when it is asked for by name.</summary>
-    private async Task<Dictionary<string, Dictionary<string, ConfigEntry>>> SettingsOfAsync(List<string> topics, CancellationToken cancellation)
+    private async Task<Dictionary<string, Dictionary<string, ConfigEntry>>> ReadSettingsAsync(List<string> topics, CancellationToken cancellation)
     {
         var described = await servers.Admin.DescribeConfigsAsync(topics.Select(ConfigResource.Topic), cancellation: cancellation);
         described.ThrowIfFailed();

@@ -16,7 +16,7 @@ public sealed class ReadOnlyTransport(ITransport inner) : ITransport
 
     public ValueTask DisposeAsync() => inner.DisposeAsync();
 
-    private static bool OnlyReads(ApiKey key) => key is
+    private static bool IsReadOnlyApi(ApiKey key) => key is
         ApiKey.ApiVersions or ApiKey.Metadata or ApiKey.Fetch or ApiKey.ListOffsets or ApiKey.OffsetForLeaderEpoch or ApiKey.FindCoordinator
         or ApiKey.OffsetFetch or ApiKey.ListGroups or ApiKey.DescribeGroups or ApiKey.ConsumerGroupDescribe or ApiKey.ShareGroupDescribe
         or ApiKey.StreamsGroupDescribe or ApiKey.DescribeShareGroupOffsets or ApiKey.DescribeCluster or ApiKey.DescribeTopicPartitions
@@ -25,7 +25,7 @@ public sealed class ReadOnlyTransport(ITransport inner) : ITransport
         or ApiKey.ListTransactions or ApiKey.ListPartitionReassignments or ApiKey.GetTelemetrySubscriptions or ApiKey.PushTelemetry
         or ApiKey.DescribeMirrors or ApiKey.ReadKey;
 
-    private static ClientException Rejection() => new(ErrorCode.PolicyViolation, CommonTexts.ReadOnlyText);
+    private static ClientException CreateRejection() => new(ErrorCode.PolicyViolation, CommonTexts.ReadOnlyText);
 
     private sealed class Connection(IBrokerConnection inner) : IBrokerConnection
     {
@@ -36,15 +36,15 @@ public sealed class ReadOnlyTransport(ITransport inner) : ITransport
         public Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
             where T : IResponseMessage
         {
-            if (!OnlyReads(key))
+            if (!IsReadOnlyApi(key))
             {
-                return Task.FromException<Answer<T>>(Rejection());
+                return Task.FromException<Answer<T>>(CreateRejection());
             }
 
             return inner.AskAsync<T>(key, request, timeout, cancellation);
         }
 
-        public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) => Task.FromException(Rejection());
+        public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) => Task.FromException(CreateRejection());
 
         public ValueTask DisposeAsync() => inner.DisposeAsync();
     }

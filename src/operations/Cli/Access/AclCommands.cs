@@ -12,27 +12,27 @@ internal static class AclCommands
 
     public static Command Create() => new("acl")
     {
-        List(),
-        Add("allow", "let a user do something", AclPermission.Allow, """
+        CreateListCommand(),
+        CreateAddCommand("allow", "let a user do something", AclPermission.Allow, """
             'produce' and 'consume' stand for all that a producer or consumer needs:
               milena acl allow alice produce --topic orders
               milena acl allow alice consume --topic orders --group billing
             """),
-        Add("deny", "keep a user from something, whatever other ACLs allow", AclPermission.Deny, null),
-        Delete(),
-        Why(),
+        CreateAddCommand("deny", "keep a user from something, whatever other ACLs allow", AclPermission.Deny, null),
+        CreateDeleteCommand(),
+        CreateWhyCommand(),
     };
 
-    private static ClusterCommand List()
+    private static ClusterCommand CreateListCommand()
     {
         var resources = new ResourceOptions();
-        var user = User();
+        var user = CreateUserOption();
         return new ClusterCommand("list", "list ACLs", async session =>
         {
             var rules = await session.Admin
-                .ListRulesAsync(resources.Filters(session, session.Get(user), AclPattern.Match))
+                .ListRulesAsync(resources.CreateFilters(session, session.Get(user), AclPattern.Match))
                 .ConfigureAwait(false);
-            session.Output.Rows(
+            session.Output.WriteRows(
                 rules,
                 "There are no such ACLs.",
                 new("principal", rule => rule.Principal),
@@ -45,7 +45,7 @@ internal static class AclCommands
         { resources.All, user };
     }
 
-    private static ClusterCommand Add(string name, string summary, AclPermission permission, string? notes)
+    private static ClusterCommand CreateAddCommand(string name, string summary, AclPermission permission, string? notes)
     {
         var resources = new ResourceOptions();
         var user = new Argument<string>("USER") { Description = "the authenticated name; Group:NAME for a group of users; * for everybody" };
@@ -61,7 +61,7 @@ internal static class AclCommands
                 rules = AccessGrant.RulesFor(
                     session.Get(user),
                     session.Get(operations),
-                    resources.Scope(session) with { ArePrefixes = session.Get(prefix) },
+                    resources.ReadScope(session) with { ArePrefixes = session.Get(prefix) },
                     permission,
                     session.Get(host) ?? "*");
             }
@@ -73,17 +73,17 @@ internal static class AclCommands
             var added = await session.Admin.CreateAclsAsync(rules).ConfigureAwait(false);
             added.ThrowIfFailed();
             session.Warn(rules.SelectMany(rule => RuleText.WarningsFor(rule, Prefixed)));
-            session.Output.Done(
+            session.Output.WriteResult(
                 $"Added {ErrorText.Count(rules.Count, "ACL")} for {rules[0].Principal}.",
                 ("principal", rules[0].Principal),
                 ("added", rules.Count));
         }, notes) { user, operations, resources.All, prefix, host };
     }
 
-    private static ClusterCommand Delete()
+    private static ClusterCommand CreateDeleteCommand()
     {
         var resources = new ResourceOptions();
-        var user = User();
+        var user = CreateUserOption();
         var yes = Options.Yes();
         var only = new Option<string?>("--only") { HelpName = "allow|deny", Description = "only ACLs that allow, or that deny" };
         only.OneOf("allow", "deny");
@@ -94,7 +94,7 @@ internal static class AclCommands
         var literal = new Option<bool>("--literal") { Description = "only ACLs for whole names" };
         return new ClusterCommand("delete", "delete ACLs", async session =>
         {
-            if (session.Get(user) is null && resources.Scope(session).IsEmpty)
+            if (session.Get(user) is null && resources.ReadScope(session).IsEmpty)
             {
                 throw new CommandException("Name a user with --user, or a resource, such as --topic orders.");
             }
@@ -103,20 +103,20 @@ internal static class AclCommands
             var pattern = ChoosePattern(session.Get(prefixed), session.Get(literal));
             var selectedOperation = AccessGrant.Operations.FirstOrDefault(aclOperation => AccessGrant.WordOf(aclOperation) == session.Get(operation),
                 AclOperation.Any);
-            var filters = resources.Filters(session, session.Get(user), pattern)
+            var filters = resources.CreateFilters(session, session.Get(user), pattern)
                 .Select(filter => filter with { Permission = permission, Pattern = pattern, Operation = selectedOperation, Host = session.Get(host) })
                 .ToList();
             var count = (await session.Admin.ListRulesAsync(filters).ConfigureAwait(false)).Count;
             if (count == 0)
             {
-                session.Output.Done("There are no such ACLs.", ("deleted", count));
+                session.Output.WriteResult("There are no such ACLs.", ("deleted", count));
                 return;
             }
 
             session.Confirm(yes, $"This deletes {ErrorText.Count(count, "ACL")}.");
             var deleted = await session.Admin.DeleteAclsAsync(filters).ConfigureAwait(false);
             deleted.ThrowIfFailed();
-            session.Output.Done($"Deleted {ErrorText.Count(count, "ACL")}.", ("deleted", count));
+            session.Output.WriteResult($"Deleted {ErrorText.Count(count, "ACL")}.", ("deleted", count));
         }, "The ACLs of a user, those with a name, or those with both.") { resources.All, user, only, operation, host, prefixed, literal, yes };
     }
 
@@ -130,7 +130,7 @@ internal static class AclCommands
         return wantsPrefixed ? AclPattern.Prefixed : AclPattern.Literal;
     }
 
-    private static ClusterCommand Why()
+    private static ClusterCommand CreateWhyCommand()
     {
         var user = new Argument<string>("USER") { Description = "the authenticated name; ANONYMOUS for a client without authentication" };
         var action = new Argument<string>("ACTION") { Description = "consume or produce; also read or write" };
@@ -168,7 +168,7 @@ internal static class AclCommands
             }
 
             var fixColumn = session.Output.TextOrJson("fix", json: "cure");
-            session.Output.Details(
+            session.Output.WriteDetails(
                 ("allowed", result.IsAllowed),
                 (session.Output.TextOrJson("result", json: "answer"), result.Summary),
                 ("checks", new Table<AccessCheck>(
@@ -185,5 +185,5 @@ internal static class AclCommands
 
     private static string RemoveGroupPrefix(string name) => name.Split(':', 2) is ["Group", var group] ? group : name;
 
-    private static Option<string?> User() => new("--user") { HelpName = "USER", Description = "only ACLs for this user" };
+    private static Option<string?> CreateUserOption() => new("--user") { HelpName = "USER", Description = "only ACLs for this user" };
 }

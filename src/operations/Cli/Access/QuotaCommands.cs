@@ -8,7 +8,7 @@ namespace Milena.Cli.Access;
 /// <summary><c>milena quota</c>: rate limits for users, clients and addresses.</summary>
 internal static class QuotaCommands
 {
-    private const string Names = """
+    private const string QuotaNamesHelp = """
         Quotas of users and clients, on each broker and per second:
           producer_byte_rate        bytes that they write
           consumer_byte_rate        bytes that they read
@@ -18,15 +18,15 @@ internal static class QuotaCommands
           connection_creation_rate  new connections
         """;
 
-    public static Command Create() => new("quota") { List(), Set(), Reset() };
+    public static Command Create() => new("quota") { CreateListCommand(), CreateSetCommand(), CreateResetCommand() };
 
-    private static ClusterCommand List()
+    private static ClusterCommand CreateListCommand()
     {
         var entity = new EntityOptions();
         return new ClusterCommand("list", "list quotas", async session =>
         {
-            session.Output.Rows(
-                await session.Admin.ListQuotasAsync(entity.Of(session)).ConfigureAwait(false),
+            session.Output.WriteRows(
+                await session.Admin.ListQuotasAsync(entity.ReadEntity(session)).ConfigureAwait(false),
                 "There are no such quotas.",
                 new("user", quota => quota.Entity.User),
                 new("client id", quota => quota.Entity.ClientId),
@@ -36,36 +36,36 @@ internal static class QuotaCommands
         }) { entity.All };
     }
 
-    private static ClusterCommand Set()
+    private static ClusterCommand CreateSetCommand()
     {
         var entity = new EntityOptions();
         var quotas = new Argument<string[]>("QUOTA=NUMBER") { Arity = ArgumentArity.OneOrMore };
         return new ClusterCommand("set", "limit a user, a client or an address", async session =>
         {
-            var values = Options.Assignments(session.Get(quotas))
-                .ToDictionary(quota => quota.Key, quota => (double?)NumberOf(quota.Key, quota.Value));
-            await session.Admin.AlterQuotasAsync(Required(entity, session), values).ConfigureAwait(false);
-            session.Warn(AccessAdministration.WarningsFor(Required(entity, session)));
-            session.Output.Done($"Set {string.Join(", ", values.Keys)}.", ("changed", values.Keys));
-        }, Names) { entity.All, quotas };
+            var values = Options.ParseAssignments(session.Get(quotas))
+                .ToDictionary(quota => quota.Key, quota => (double?)ParseQuotaValue(quota.Key, quota.Value));
+            await session.Admin.AlterQuotasAsync(GetRequiredEntity(entity, session), values).ConfigureAwait(false);
+            session.Warn(AccessAdministration.WarningsFor(GetRequiredEntity(entity, session)));
+            session.Output.WriteResult($"Set {string.Join(", ", values.Keys)}.", ("changed", values.Keys));
+        }, QuotaNamesHelp) { entity.All, quotas };
     }
 
-    private static ClusterCommand Reset()
+    private static ClusterCommand CreateResetCommand()
     {
         var entity = new EntityOptions();
         var quotas = new Argument<string[]>("QUOTA") { Arity = ArgumentArity.OneOrMore };
         return new ClusterCommand("reset", "take quotas back", async session =>
         {
             await session.Admin.AlterQuotasAsync(
-                Required(entity, session), session.Get(quotas).Distinct().ToDictionary(quota => quota, _ => (double?)null)).ConfigureAwait(false);
-            session.Output.Done($"Reset {string.Join(", ", session.Get(quotas))}.", ("changed", session.Get(quotas)));
+                GetRequiredEntity(entity, session), session.Get(quotas).Distinct().ToDictionary(quota => quota, _ => (double?)null)).ConfigureAwait(false);
+            session.Output.WriteResult($"Reset {string.Join(", ", session.Get(quotas))}.", ("changed", session.Get(quotas)));
         }) { entity.All, quotas };
     }
 
-    private static QuotaEntity Required(EntityOptions entity, Session session) =>
-        entity.Of(session) ?? throw new CommandException("Say whose quota it is: --user, --client-id, both, or --ip.");
+    private static QuotaEntity GetRequiredEntity(EntityOptions entity, Session session) =>
+        entity.ReadEntity(session) ?? throw new CommandException("Say whose quota it is: --user, --client-id, both, or --ip.");
 
-    private static double NumberOf(string quota, string text)
+    private static double ParseQuotaValue(string quota, string text)
     {
         if (!double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number))
         {
@@ -78,20 +78,20 @@ internal static class QuotaCommands
     /// <summary>The options by which commands name what a quota is for.</summary>
     private sealed class EntityOptions
     {
-        private readonly Option<string?> _user = Named("--user", "USER", "users");
-        private readonly Option<string?> _clientId = Named("--client-id", "ID", "client ids");
-        private readonly Option<string?> _ip = Named("--ip", "ADDRESS", "addresses");
+        private readonly Option<string?> _user = CreateEntityOption("--user", "USER", "users");
+        private readonly Option<string?> _clientId = CreateEntityOption("--client-id", "ID", "client ids");
+        private readonly Option<string?> _ip = CreateEntityOption("--ip", "ADDRESS", "addresses");
 
         public IReadOnlyList<Option> All => [_user, _clientId, _ip];
 
         /// <returns>Null where the user names nothing.</returns>
-        public QuotaEntity? Of(Session session)
+        public QuotaEntity? ReadEntity(Session session)
         {
             var entity = AccessAdministration.EntityOf(session.Get(_user), session.Get(_clientId), session.Get(_ip));
             return entity == new QuotaEntity() ? null : entity;
         }
 
-        private static Option<string?> Named(string name, string helpName, string pluralNoun) =>
+        private static Option<string?> CreateEntityOption(string name, string helpName, string pluralNoun) =>
             new(name) { HelpName = helpName, Description = $"'{AccessAdministration.Default}': all {pluralNoun} without a quota of their own" };
     }
 }

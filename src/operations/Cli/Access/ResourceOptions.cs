@@ -7,14 +7,14 @@ namespace Milena.Cli.Access;
 /// <summary>The options by which commands name what rules are for.</summary>
 internal sealed class ResourceOptions
 {
-    private readonly Option<string[]> _topics = Named("--topic", "TOPIC").Completing(ClusterNames.Topics);
-    private readonly Option<string[]> _groups = Named("--group", "GROUP").Completing(ClusterNames.Groups);
-    private readonly Option<string[]> _transactions = Named("--transactional-id", "ID");
+    private readonly Option<string[]> _topics = CreateResourceOption("--topic", "TOPIC").Completing(ClusterNames.Topics);
+    private readonly Option<string[]> _groups = CreateResourceOption("--group", "GROUP").Completing(ClusterNames.Groups);
+    private readonly Option<string[]> _transactions = CreateResourceOption("--transactional-id", "ID");
     private readonly Option<bool> _cluster = new("--cluster") { Description = "the cluster as a whole" };
 
     public IReadOnlyList<Option> All => [_topics, _groups, _transactions, _cluster];
 
-    public AccessScope Scope(Session session) => new()
+    public AccessScope ReadScope(Session session) => new()
     {
         Topics = session.Get(_topics) ?? [],
         Groups = session.Get(_groups) ?? [],
@@ -23,10 +23,10 @@ internal sealed class ResourceOptions
     };
 
     /// <summary>One filter for each resource that the user has named; one for all where there is none.</summary>
-    public IEnumerable<AclFilter> Filters(Session session, string? user, AclPattern pattern)
+    public IEnumerable<AclFilter> CreateFilters(Session session, string? user, AclPattern pattern)
     {
         var principal = user is null ? null : AccessGrant.PrincipalOf(user);
-        var scope = Scope(session);
+        var scope = ReadScope(session);
         if (scope.IsEmpty)
         {
             return [new AclFilter(Principal: principal)];
@@ -35,7 +35,7 @@ internal sealed class ResourceOptions
         return scope.Resources.Select(resource => new AclFilter(resource.Type, resource.Name, principal, Pattern: pattern));
     }
 
-    private static Option<string[]> Named(string name, string helpName) =>
+    private static Option<string[]> CreateResourceOption(string name, string helpName) =>
         new(name) { HelpName = helpName, Description = "may be repeated; * for all", DefaultValueFactory = _ => [] };
 }
 
@@ -71,8 +71,8 @@ internal static class AccessWords
         }
 
         var mayHideResources = await session.Admin.MayHideAsync(type).ConfigureAwait(false);
-        return mayHideResources ? MaySeeNo(RuleText.WordOf(type)) : otherwise;
+        return mayHideResources ? DescribeHiddenResources(RuleText.WordOf(type)) : otherwise;
     }
 
-    public static string MaySeeNo(string what) => $"You may see no {what}. The cluster may have some that your permissions do not cover.";
+    public static string DescribeHiddenResources(string what) => $"You may see no {what}. The cluster may have some that your permissions do not cover.";
 }

@@ -11,25 +11,25 @@ internal static class RoleCommands
 
     public static Command Create() => new("role")
     {
-        List(),
-        Describe(),
-        Change("grant", "give a user or a group a role", GrantAsync, """
+        CreateListCommand(),
+        CreateDescribeCommand(),
+        CreateChangeCommand("grant", "give a user or a group a role", GrantRoleAsync, """
             A role is a set of ordinary ACLs, which other tools see too.
               milena role grant Group:billing DeveloperRead --topic orders --group billing
               milena role grant alice ResourceOwner --topic eu- --prefixed
               milena role grant Group:ops Operator
             """),
-        Change("revoke", "take a role back", RevokeAsync, "Deletes the role's ACLs, except those that another role of the same user needs."),
+        CreateChangeCommand("revoke", "take a role back", RevokeRoleAsync, "Deletes the role's ACLs, except those that another role of the same user needs."),
     };
 
-    private static ClusterCommand List()
+    private static ClusterCommand CreateListCommand()
     {
         var user = new Option<string?>("--user") { HelpName = "USER", Description = "only the roles of this user, or of Group:NAME" };
         return new ClusterCommand("list", "list the roles that users and groups have", async session =>
         {
             var principal = session.Get(user) is { } name ? AccessGrant.PrincipalOf(name) : null;
             var rules = await session.Admin.ListRulesAsync([new AclFilter(Principal: principal)]).ConfigureAwait(false);
-            session.Output.Rows(
+            session.Output.WriteRows(
                 RoleBinding.In(rules),
                 "The ACLs make up no such roles.",
                 new("principal", binding => binding.Principal),
@@ -38,24 +38,24 @@ internal static class RoleCommands
         }, "A principal has a role if it has all ACLs of that role, however they were added.") { user };
     }
 
-    private static ClusterCommand Describe() => new("describe", "show what each role allows", session =>
+    private static ClusterCommand CreateDescribeCommand() => new("describe", "show what each role allows", session =>
     {
-        session.Output.Rows(
+        session.Output.WriteRows(
             Role.Predefined,
             "",
             new("role", role => role.Name),
             new("may", role => role.Summary),
-            new("topic", role => RightsOf(role, AclResourceType.Topic)),
-            new("group", role => RightsOf(role, AclResourceType.Group)),
-            new("transactional id", role => RightsOf(role, AclResourceType.TransactionalId)),
-            new("cluster", role => RightsOf(role, AclResourceType.Cluster)));
+            new("topic", role => FormatOperations(role, AclResourceType.Topic)),
+            new("group", role => FormatOperations(role, AclResourceType.Group)),
+            new("transactional id", role => FormatOperations(role, AclResourceType.TransactionalId)),
+            new("cluster", role => FormatOperations(role, AclResourceType.Cluster)));
         return Task.CompletedTask;
     });
 
-    private static string RightsOf(Role role, AclResourceType type) =>
+    private static string FormatOperations(Role role, AclResourceType type) =>
         string.Join(',', (role.Rights.GetValueOrDefault(type) ?? []).Select(AccessGrant.WordOf));
 
-    private static ClusterCommand Change(string name, string summary, Func<Session, Role, IReadOnlyList<AclRule>, Task> change, string notes)
+    private static ClusterCommand CreateChangeCommand(string name, string summary, Func<Session, Role, IReadOnlyList<AclRule>, Task> change, string notes)
     {
         var resources = new ResourceOptions();
         var user = new Argument<string>("USER") { Description = "the authenticated name; Group:NAME for a group of users" };
@@ -67,7 +67,7 @@ internal static class RoleCommands
             try
             {
                 var selectedRole = Role.Named(session.Get(role));
-                var scope = resources.Scope(session) with { ArePrefixes = session.Get(prefix) };
+                var scope = resources.ReadScope(session) with { ArePrefixes = session.Get(prefix) };
                 return change(session, selectedRole, selectedRole.RulesFor(session.Get(user), scope));
             }
             catch (FormatException e)
@@ -77,18 +77,18 @@ internal static class RoleCommands
         }, notes) { user, role, resources.All, prefix };
     }
 
-    private static async Task GrantAsync(Session session, Role role, IReadOnlyList<AclRule> rules)
+    private static async Task GrantRoleAsync(Session session, Role role, IReadOnlyList<AclRule> rules)
     {
         (await session.Admin.CreateAclsAsync(rules).ConfigureAwait(false)).ThrowIfFailed();
         session.Warn(rules.SelectMany(rule => RuleText.WarningsFor(rule, Prefixed)));
-        session.Output.Done(
-            $"{rules[0].Principal} has the role {role.Name}, as {Counted(rules.Count)}.",
+        session.Output.WriteResult(
+            $"{rules[0].Principal} has the role {role.Name}, as {FormatAclCount(rules.Count)}.",
             ("principal", rules[0].Principal),
             ("role", role.Name),
             ("rules", rules.Count));
     }
 
-    private static async Task RevokeAsync(Session session, Role role, IReadOnlyList<AclRule> rules)
+    private static async Task RevokeRoleAsync(Session session, Role role, IReadOnlyList<AclRule> rules)
     {
         var principal = rules[0].Principal;
         var currentRules = await session.Admin.ListRulesAsync([new(Principal: principal)]).ConfigureAwait(false);
@@ -108,13 +108,13 @@ internal static class RoleCommands
             await session.Admin.DeleteRuleAsync(rule).ConfigureAwait(false);
         }
 
-        session.Output.Done(
-            $"Deleted {Counted(rulesToDelete.Count)} of {role.Name} for {principal}."
+        session.Output.WriteResult(
+            $"Deleted {FormatAclCount(rulesToDelete.Count)} of {role.Name} for {principal}."
                 + string.Concat(overlappingRoles.Select(other => $" Those that {other.Role.Name} on {other.Resource} needs stay.")),
             ("principal", principal),
             ("role", role.Name),
             ("deleted", rulesToDelete.Count));
     }
 
-    private static string Counted(int rules) => ErrorText.Count(rules, "ACL");
+    private static string FormatAclCount(int rules) => ErrorText.Count(rules, "ACL");
 }

@@ -8,19 +8,19 @@ namespace Milena.Cli.Access;
 /// <summary><c>milena user</c>: users that log in with a password (SCRAM).</summary>
 internal static class UserCommands
 {
-    public static Command Create() => new("user") { List(), Set(), Delete() };
+    public static Command Create() => new("user") { CreateListCommand(), CreateSetCommand(), CreateDeleteCommand() };
 
-    private static ClusterCommand List() => new("list", "list users and how they can authenticate", async session =>
+    private static ClusterCommand CreateListCommand() => new("list", "list users and how they can authenticate", async session =>
     {
         var users = await session.Admin.DescribeScramUsersAsync().ConfigureAwait(false);
-        session.Output.Rows(
+        session.Output.WriteRows(
             [.. users.OrderBy(user => user.Key, StringComparer.Ordinal)],
             "There are no users. Try: milena user set NAME",
             new("user", user => user.Key),
             new("mechanisms", user => user.Value.Select(credential => AccessAdministration.NameOf(credential.Mechanism))));
     });
 
-    private static ClusterCommand Set()
+    private static ClusterCommand CreateSetCommand()
     {
         var name = new Argument<string>("USER");
         var file = new Option<string?>("--password-file")
@@ -28,21 +28,21 @@ internal static class UserCommands
             HelpName = "FILE",
             Description = "its first line is the password; without it, the command asks"
         };
-        var mechanism = Mechanism();
+        var mechanism = CreateMechanismOption();
         return new ClusterCommand("set", "add a user, or change its password", async session =>
         {
-            var password = session.Get(file) is { } path ? ReadFirstLine(path) : Ask(session);
+            var password = session.Get(file) is { } path ? ReadFirstLine(path) : PromptForPassword(session);
             if (string.IsNullOrEmpty(password))
             {
                 throw new CommandException("The password is empty. Nothing was changed.");
             }
 
-            await session.Admin.SetPasswordAsync(session.Get(name), password, MechanismsOf(session.Get(mechanism))).ConfigureAwait(false);
-            session.Output.Done($"The user {session.Get(name)} can authenticate.", ("user", session.Get(name)));
+            await session.Admin.SetPasswordAsync(session.Get(name), password, ParseMechanisms(session.Get(mechanism))).ConfigureAwait(false);
+            session.Output.WriteResult($"The user {session.Get(name)} can authenticate.", ("user", session.Get(name)));
         }, "The password is hashed here, and never sent.") { name, file, mechanism };
     }
 
-    private static ClusterCommand Delete()
+    private static ClusterCommand CreateDeleteCommand()
     {
         var name = new Argument<string>("USER");
         var yes = Options.Yes();
@@ -59,13 +59,13 @@ internal static class UserCommands
 
             session.Confirm(yes, string.Join(' ', [.. warnings, $"The user {user} will no longer be able to authenticate."]));
             await session.Admin.DeleteUserAsync(user).ConfigureAwait(false);
-            session.Output.Done(
+            session.Output.WriteResult(
                 $"Deleted the user {user}. Its open connections last until they end, or have to reauthenticate (connections.max.reauth.ms).",
                 ("user", user));
         }, "Its ACLs and quotas stay.") { name, yes };
     }
 
-    private static Option<string?> Mechanism()
+    private static Option<string?> CreateMechanismOption()
     {
         var mechanism = new Option<string?>("--mechanism") { HelpName = "NAME", Description = "SCRAM-SHA-256 or SCRAM-SHA-512  (default: both)" };
         mechanism.UsuallyOneOf([.. AccessAdministration.Mechanisms.Select(AccessAdministration.NameOf)]);
@@ -73,7 +73,7 @@ internal static class UserCommands
     }
 
     /// <returns>Null for all.</returns>
-    private static List<ScramMechanism>? MechanismsOf(string? name)
+    private static List<ScramMechanism>? ParseMechanisms(string? name)
     {
         if (name is null)
         {
@@ -91,7 +91,7 @@ internal static class UserCommands
         return mechanisms;
     }
 
-    private static string? Ask(Session session)
+    private static string? PromptForPassword(Session session)
     {
         var readLine = session.Terminal.ReadSecret ?? session.Terminal.ReadLine;
         if (readLine is null)

@@ -11,26 +11,26 @@ internal static class BackupCommands
     public static Command CreateBackup()
     {
         var target = new BackupLocation("TARGET", "where the backup is, or is to be; a later run adds what is new since");
-        var topics = Pattern();
+        var topics = CreateTopicPatternOption();
         var command = new ClusterCommand(
-            "backup", "copy topics, groups, ACLs and quotas into a folder or an object store", session => DoAsync(async () =>
+            "backup", "copy topics, groups, ACLs and quotas into a folder or an object store", session => TranslateErrorsAsync(async () =>
         {
             using var store = target.Open(session);
             using var progress = new LateProgress(session, "Copying");
             var result = await new ClusterBackup(session.Client, store)
-                .RunAsync(TopicCommands.Matcher(session.Get(topics)), progress.Report, session.Stopped).ConfigureAwait(false);
+                .RunAsync(TopicCommands.CreateNameMatcher(session.Get(topics)), progress.Report, session.Stopped).ConfigureAwait(false);
             progress.Dispose();
             var totalBytes = result.Manifest.Topics
                 .SelectMany(topic => topic.Partitions)
                 .SelectMany(partition => partition.Files)
                 .Sum(file => file.Bytes);
-            session.Output.Done(
+            session.Output.WriteResult(
                 $"Copied {ErrorText.Count(result.Records, "new record")} of {ErrorText.Count(result.Topics, "topic")} to {store.Name}.",
                 ("topics", result.Topics),
                 ("records", result.Records),
                 ("bytes", new ByteCount(totalBytes)),
                 ("notes", result.Notes));
-            Write(session, result.Notes);
+            PrintNotes(session, result.Notes);
             if (result.SkippedOffsets > 0)
             {
                 throw new CommandException(
@@ -45,7 +45,7 @@ internal static class BackupCommands
     public static Command CreateRestore()
     {
         var source = new BackupLocation("SOURCE", "where 'milena backup' has written");
-        var topics = Pattern();
+        var topics = CreateTopicPatternOption();
         var settings = Options.Set("a setting of all topics that are created, in place of the one in the backup");
         var append = new Option<bool>("--append") { Description = "also into topics that have records already, behind these" };
         var includeDeleted = new Option<bool>("--include-deleted")
@@ -53,12 +53,12 @@ internal static class BackupCommands
             Description = "in topics with a key index, also records that the cluster had deleted; their keys get earlier versions"
         };
         var dryRun = Options.DryRun();
-        var command = new ClusterCommand("restore", "write a backup into a cluster", session => DoAsync(async () =>
+        var command = new ClusterCommand("restore", "write a backup into a cluster", session => TranslateErrorsAsync(async () =>
         {
             using var store = source.Open(session);
             var options = new RestoreOptions(
-                TopicCommands.Matcher(session.Get(topics)),
-                Options.Assignments(session.Get(settings)!),
+                TopicCommands.CreateNameMatcher(session.Get(topics)),
+                Options.ParseAssignments(session.Get(settings)!),
                 session.Get(append),
                 TopicsOnly: session.Has(topics),
                 CheckOnly: session.Get(dryRun))
@@ -72,13 +72,13 @@ internal static class BackupCommands
             var summary = options.CheckOnly
                 ? $"The backup is complete: {content} can be restored."
                 : $"Restored {content}, and the offsets of {ErrorText.Count(result.Groups, "group")}.";
-            session.Output.Done(
+            session.Output.WriteResult(
                 summary,
                 ("topics", result.Topics),
                 ("records", result.Records),
                 ("groups", result.Groups),
                 ("notes", result.Notes));
-            Write(session, result.Notes);
+            PrintNotes(session, result.Notes);
         }),
             "All files are checked before anything is changed. Records that are older than the retention.ms of their topic are deleted soon after: "
                 + "keep them with --set retention.ms=-1.") { topics, settings, append, includeDeleted, dryRun };
@@ -86,14 +86,14 @@ internal static class BackupCommands
         return command;
     }
 
-    private static Option<string?> Pattern() =>
+    private static Option<string?> CreateTopicPatternOption() =>
         new Option<string?>("--topics")
         {
             HelpName = "PATTERN",
             Description = "only topics whose names match; * stands for any characters"
         }.Completing(ClusterNames.Topics);
 
-    private static async Task DoAsync(Func<Task> work)
+    private static async Task TranslateErrorsAsync(Func<Task> work)
     {
         try
         {
@@ -106,7 +106,7 @@ internal static class BackupCommands
     }
 
     /// <summary>Prints the notes on what a backup lacks. JSON output already contains them.</summary>
-    private static void Write(Session session, IReadOnlyList<string> notes)
+    private static void PrintNotes(Session session, IReadOnlyList<string> notes)
     {
         if (session.Output.IsJson)
         {

@@ -10,19 +10,19 @@ internal sealed class BackupLocation(string name, string description)
     private const string EndpointName = "--endpoint-url";
     private const string RegionName = "--region";
     private const string AccountVariable = "AZURE_STORAGE_ACCOUNT";
-    private const string GooglesVariable = "GOOGLE_APPLICATION_CREDENTIALS";
+    private const string GoogleCredentialsVariable = "GOOGLE_APPLICATION_CREDENTIALS";
 
     /// <summary>How long a store may stay silent.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
-    private static readonly S3SettingNames Names = new(
+    private static readonly S3SettingNames S3Names = new(
         "the address",
         EndpointName,
         RegionName,
         "set the variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE to the name of a profile");
 
     private static readonly AzureSettingNames AzureNames = new("the address", AccountVariable, "AZURE_STORAGE_KEY", "AZURE_STORAGE_SAS_TOKEN");
-    private static readonly GcsSettingNames GcsNames = new("the address", $"set the variable {GooglesVariable}");
+    private static readonly GcsSettingNames GcsNames = new("the address", $"set the variable {GoogleCredentialsVariable}");
 
     private readonly Argument<string> _address = new(name) { Description = $"a folder, {BucketAddress.Examples}, {description}" };
     private readonly Option<string?> _endpoint = new(EndpointName)
@@ -95,7 +95,7 @@ internal sealed class BackupLocation(string name, string description)
             {
                 BucketAddress.Azure => AzureNames.Credentials,
                 BucketAddress.Gcs => GcsNames.Credentials,
-                _ => Names.Credentials,
+                _ => S3Names.Credentials,
             };
             return new CommandException($"The address of a bucket takes no credentials: {credentials}.");
         }
@@ -112,11 +112,11 @@ internal sealed class BackupLocation(string name, string description)
             Bucket = location.Bucket,
             Prefix = location.Prefix,
             Url = url,
-            Account = Variable(AccountVariable),
-            Key = Variable(AzureNames.Key),
-            SasToken = Variable(AzureNames.SasToken),
+            Account = ReadEnvironmentVariable(AccountVariable),
+            Key = ReadEnvironmentVariable(AzureNames.Key),
+            SasToken = ReadEnvironmentVariable(AzureNames.SasToken),
             // A connection string names its own server, and the option must win.
-            ConnectionString = url is null ? Variable("AZURE_STORAGE_CONNECTION_STRING") : null,
+            ConnectionString = url is null ? ReadEnvironmentVariable("AZURE_STORAGE_CONNECTION_STRING") : null,
             RequestTimeout = Timeout,
         };
         try
@@ -136,12 +136,12 @@ internal sealed class BackupLocation(string name, string description)
             Bucket = location.Bucket,
             Prefix = location.Prefix,
             Url = url,
-            KeyPath = url is null ? null : Variable(GooglesVariable),
+            KeyPath = url is null ? null : ReadEnvironmentVariable(GoogleCredentialsVariable),
             RequestTimeout = Timeout,
         },
         GcsNames);
 
-    private static string? Variable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+    private static string? ReadEnvironmentVariable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
 
     private static void ValidateEndpointUrl(string text)
     {
@@ -166,6 +166,6 @@ internal sealed class BackupLocation(string name, string description)
                 PathStyle = !session.Get(_virtualHost),
                 RequestTimeout = Timeout,
             },
-            Names);
+            S3Names);
     }
 }

@@ -13,22 +13,22 @@ internal static class BenchCommands
 
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(5);
 
-    public static Command Create() => new("bench") { Produce(), Consume(), EndToEnd() };
+    public static Command Create() => new("bench") { CreateProduceCommand(), CreateConsumeCommand(), CreateEndToEndCommand() };
 
-    private static ClusterCommand Produce()
+    private static ClusterCommand CreateProduceCommand()
     {
         var topic = Options.Topic();
-        var records = Records(1_000_000);
-        var size = Size();
-        var settings = ClientSettings();
+        var records = CreateRecordsOption(1_000_000);
+        var size = CreateSizeOption();
+        var settings = CreateSettingsOption();
         var rate = new Option<double?>("--rate") { HelpName = "N", Description = "records a second  (default: as many as possible)" };
         return new ClusterCommand("produce", "send records, and tell how many a second and how long each took", async session =>
         {
             var name = session.Get(topic);
-            var total = Positive(session, records);
-            var values = Payloads.Make(Positive(session, size));
+            var total = GetPositiveValue(session, records);
+            var values = Payloads.Make(GetPositiveValue(session, size));
             await session.Admin.DescribeTopicAsync(name).ConfigureAwait(false);
-            await using var producer = session.Client.CreateProducer(session.Settings.With(Options.Assignments(session.Get(settings)!)).Producer);
+            await using var producer = session.Client.CreateProducer(session.Settings.With(Options.ParseAssignments(session.Get(settings)!)).Producer);
             // Send one record before measuring, so that the producer already knows the leaders.
             await producer.SendAsync(name, null, values[0], cancellation: session.Stopped).ConfigureAwait(false);
             var latencies = new Latencies(total);
@@ -71,7 +71,7 @@ internal static class BenchCommands
                 + $"{sent.AverageMs:0.00} ms avg latency, {sent.MaxMs:0.00} ms max latency, "
                 + $"{percentiles[0]:0} ms 50th, {percentiles[1]:0} ms 95th, "
                 + $"{percentiles[2]:0} ms 99th, {percentiles[3]:0} ms 99.9th.");
-        session.Output.Done(
+        session.Output.WriteResult(
             line,
             ("records", sent.Records),
             ("seconds", sent.Elapsed.TotalSeconds),
@@ -85,7 +85,7 @@ internal static class BenchCommands
             ("p999 ms", percentiles[3]));
     }
 
-    private static ClusterCommand Consume()
+    private static ClusterCommand CreateConsumeCommand()
     {
         var topic = Options.Topic();
         var records = new Option<long?>("--records", "-n")
@@ -93,7 +93,7 @@ internal static class BenchCommands
             HelpName = "N",
             Description = "how many to read  (default: all that the topic has)"
         };
-        var settings = ClientSettings();
+        var settings = CreateSettingsOption();
         return new ClusterCommand("consume", "read a topic from its beginning, and tell how many records a second come", async session =>
         {
             var name = session.Get(topic);
@@ -102,7 +102,7 @@ internal static class BenchCommands
                 .Where(end => end.Value.Offset > startOffsets[end.Key].Offset)
                 .ToDictionary(end => new TopicPartition(name, end.Key), end => end.Value.Offset!.Value);
             await using var consumer = session.Client.CreateConsumer<byte[], byte[]>(
-                options: session.Settings.With(Options.Assignments(session.Get(settings)!)).Consumer);
+                options: session.Settings.With(Options.ParseAssignments(session.Get(settings)!)).Consumer);
             consumer.Assign(endOffsets.Keys.ToDictionary(partition => partition, partition => startOffsets[partition.Partition].Offset ?? 0));
             var startTime = DateTimeOffset.Now;
             var start = Stopwatch.GetTimestamp();
@@ -150,7 +150,7 @@ internal static class BenchCommands
                     + $"{recordsRead}, {recordsRead / elapsed.TotalSeconds:0.0000}, "
                     + $"{timeToFirstBatch.TotalMilliseconds:0}, {fetchTime.TotalMilliseconds:0}, "
                     + $"{megabytes / fetchTime.TotalSeconds:0.0000}, {recordsRead / fetchTime.TotalSeconds:0.0000}");
-            session.Output.Done(
+            session.Output.WriteResult(
                 line,
                 ("records", recordsRead),
                 ("seconds", elapsed.TotalSeconds),
@@ -161,18 +161,18 @@ internal static class BenchCommands
         { topic, records, settings };
     }
 
-    private static ClusterCommand EndToEnd()
+    private static ClusterCommand CreateEndToEndCommand()
     {
         var topic = Options.Topic();
-        var records = Records(1_000);
-        var size = Size();
-        var settings = ClientSettings();
+        var records = CreateRecordsOption(1_000);
+        var size = CreateSizeOption();
+        var settings = CreateSettingsOption();
         return new ClusterCommand("end-to-end", "tell how long a record takes from a producer to a consumer", async session =>
         {
             var name = session.Get(topic);
-            var total = Positive(session, records);
-            var values = Payloads.Make(Positive(session, size));
-            var clientSettings = session.Settings.With(Options.Assignments(session.Get(settings)!));
+            var total = GetPositiveValue(session, records);
+            var values = Payloads.Make(GetPositiveValue(session, size));
+            var clientSettings = session.Settings.With(Options.ParseAssignments(session.Get(settings)!));
             var ends = await session.Admin.ListOffsetsAsync(name, OffsetSpec.Latest).ConfigureAwait(false);
             await using var producer = session.Client.CreateProducer(clientSettings.Producer with { Linger = TimeSpan.Zero });
             await using var consumer = session.Client.CreateConsumer<byte[], byte[]>(options: clientSettings.Consumer);
@@ -193,11 +193,11 @@ internal static class BenchCommands
             var percentiles = latencies.Percentiles(0.5, 0.99, 0.999);
             if (!session.Output.IsJson)
             {
-                session.Terminal.Output.WriteLine(Format($"Avg latency: {summary.AverageMs:0.0000} ms"));
+                session.Terminal.Output.WriteLine(FormatInvariant($"Avg latency: {summary.AverageMs:0.0000} ms"));
             }
 
-            session.Output.Done(
-                Format($"Percentiles: 50th = {Math.Floor(percentiles[0])}, 99th = {Math.Floor(percentiles[1])}, 99.9th = {Math.Floor(percentiles[2])}"),
+            session.Output.WriteResult(
+                FormatInvariant($"Percentiles: 50th = {Math.Floor(percentiles[0])}, 99th = {Math.Floor(percentiles[1])}, 99.9th = {Math.Floor(percentiles[2])}"),
                 ("records", summary.Records),
                 ("average ms", summary.AverageMs),
                 ("max ms", summary.MaxMs),
@@ -221,16 +221,16 @@ internal static class BenchCommands
         }
     }
 
-    private static Option<long> Records(long defaultCount) =>
+    private static Option<long> CreateRecordsOption(long defaultCount) =>
         new("--records", "-n") { HelpName = "N", Description = $"how many to send  (default: {defaultCount})", DefaultValueFactory = _ => defaultCount };
 
-    private static Option<int> Size() =>
+    private static Option<int> CreateSizeOption() =>
         new("--size") { HelpName = "BYTES", Description = "of a record's value  (default: 1024)", DefaultValueFactory = _ => 1024 };
 
-    private static Option<string[]> ClientSettings() =>
+    private static Option<string[]> CreateSettingsOption() =>
         Options.Set("a setting of the client, such as acks=1 or compression.type=zstd; may be repeated");
 
-    private static T Positive<T>(Session session, Option<T> option)
+    private static T GetPositiveValue<T>(Session session, Option<T> option)
         where T : struct, IComparable<T>
     {
         var value = session.Get(option);
@@ -242,5 +242,5 @@ internal static class BenchCommands
         return value;
     }
 
-    private static string Format(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
+    private static string FormatInvariant(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
 }

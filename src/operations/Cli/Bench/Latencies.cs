@@ -9,10 +9,10 @@ internal sealed class Latencies(long records)
     private const int MaxSamples = 1 << 20;
     private const double TicksPerMs = TimeSpan.TicksPerMillisecond;
 
-    private readonly long _every = Math.Max(1, (records + MaxSamples - 1) / MaxSamples);
-    private readonly long[] _kept = new long[Math.Min(records, MaxSamples) + 1];
+    private readonly long _sampleInterval = Math.Max(1, (records + MaxSamples - 1) / MaxSamples);
+    private readonly long[] _samples = new long[Math.Min(records, MaxSamples) + 1];
     private readonly Lock _lock = new();
-    private Part _all = new(Stopwatch.GetTimestamp());
+    private Part _total = new(Stopwatch.GetTimestamp());
     private Part _window = new(Stopwatch.GetTimestamp());
 
     /// <param name="begun">When the record was due, as a timestamp of the stopwatch.</param>
@@ -21,12 +21,12 @@ internal sealed class Latencies(long records)
         var ticks = Stopwatch.GetElapsedTime(begun).Ticks;
         lock (_lock)
         {
-            if (_all.Count % _every == 0)
+            if (_total.Count % _sampleInterval == 0)
             {
-                _kept[_all.Count / _every] = ticks;
+                _samples[_total.Count / _sampleInterval] = ticks;
             }
 
-            _all.Add(ticks);
+            _total.Add(ticks);
             _window.Add(ticks);
         }
     }
@@ -47,7 +47,7 @@ internal sealed class Latencies(long records)
     {
         lock (_lock)
         {
-            return _all.Summarize();
+            return _total.Summarize();
         }
     }
 
@@ -57,8 +57,8 @@ internal sealed class Latencies(long records)
     {
         lock (_lock)
         {
-            var count = (int)((_all.Count + _every - 1) / _every);
-            var sorted = _kept[..count];
+            var count = (int)((_total.Count + _sampleInterval - 1) / _sampleInterval);
+            var sorted = _samples[..count];
             Array.Sort(sorted);
             return [.. shares.Select(share => count == 0 ? 0 : sorted[(int)(share * count)] / TicksPerMs)];
         }

@@ -10,7 +10,7 @@ namespace Milena.Cli.Bench;
 public sealed class Pacer(TimeProvider clock, double? rate, Action<TimeSpan> sleep)
 {
     private readonly long _start = clock.GetTimestamp();
-    private long _asked;
+    private long _scheduledRecords;
 
     /// <summary>Waits until the next record is due.</summary>
     /// <returns>The timestamp at which the record is due, which may be in the past.</returns>
@@ -21,8 +21,8 @@ public sealed class Pacer(TimeProvider clock, double? rate, Action<TimeSpan> sle
             return clock.GetTimestamp();
         }
 
-        var due = _start + (long)(_asked / perSecond * clock.TimestampFrequency);
-        _asked++;
+        var due = _start + (long)(_scheduledRecords / perSecond * clock.TimestampFrequency);
+        _scheduledRecords++;
         for (var now = clock.GetTimestamp(); now < due; now = clock.GetTimestamp())
         {
             sleep(clock.GetElapsedTime(now, due));

@@ -26,7 +26,7 @@ public static class Payloads
     {
         var random = new Random(seed);
         var values = new byte[Math.Clamp(PoolBytes / bytes, MinValues, MaxValues)][];
-        for (var i = 0; i < values.Length; i++) values[i] = Value(bytes, random);
+        for (var i = 0; i < values.Length; i++) values[i] = GenerateValue(bytes, random);
         return values;
     }
 
@@ -34,18 +34,18 @@ public static class Payloads
 
     public static long ReadStamp(ReadOnlySpan<byte> value) => BinaryPrimitives.ReadInt64LittleEndian(value);
 
-    private static byte[] Value(int bytes, Random random)
+    private static byte[] GenerateValue(int bytes, Random random)
     {
         var value = new byte[bytes];
         for (var position = 0; position < bytes;)
         {
-            position += Copy(Words[random.Next(Words.Length)], value, position);
+            position += CopyWord(Words[random.Next(Words.Length)], value, position);
             for (var digit = random.Next(4, 12); digit > 0 && position < bytes; digit--) value[position++] = (byte)('0' + random.Next(10));
         }
         return value;
     }
 
-    private static int Copy(ReadOnlySpan<byte> word, Span<byte> value, int position)
+    private static int CopyWord(ReadOnlySpan<byte> word, Span<byte> value, int position)
     {
         var length = Math.Min(word.Length, value.Length - position);
         word[..length].CopyTo(value[position..]);

@@ -8,20 +8,20 @@ internal sealed class ProduceRun(Producer producer, string topic, byte[][] value
     /// <summary>Enough records in flight to fill the batches of a fast cluster. With more, the run would measure this program's own queue.</summary>
     private const int MaxInFlight = 20_000;
 
-    private readonly SemaphoreSlim _free = new(MaxInFlight);
+    private readonly SemaphoreSlim _inFlightSlots = new(MaxInFlight);
     private volatile Exception? _failure;
 
     /// <param name="rate">Records a second; null for as many as possible.</param>
     /// <exception cref="ClientException">A record was refused.</exception>
     public async Task RunAsync(long records, double? rate, CancellationToken stop)
     {
-        await Task.Factory.StartNew(() => Send(records, rate, stop), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+        await Task.Factory.StartNew(() => SendRecords(records, rate, stop), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
             .ConfigureAwait(false);
 
         // Taking all slots waits for the records that are still in flight.
         for (var i = 0; i < MaxInFlight; i++)
         {
-            await _free.WaitAsync(stop).ConfigureAwait(false);
+            await _inFlightSlots.WaitAsync(stop).ConfigureAwait(false);
         }
 
         if (_failure is { } failure)
@@ -30,17 +30,17 @@ internal sealed class ProduceRun(Producer producer, string topic, byte[][] value
         }
     }
 
-    private void Send(long records, double? rate, CancellationToken stop)
+    private void SendRecords(long records, double? rate, CancellationToken stop)
     {
         var pacer = new Pacer(TimeProvider.System, rate, PreciseSleep.For);
         for (long i = 0; i < records && _failure is null; i++)
         {
-            _free.Wait(stop);
-            _ = SendAsync(values[i % values.Length], pacer.Next(), stop);
+            _inFlightSlots.Wait(stop);
+            _ = SendAndMeasureAsync(values[i % values.Length], pacer.Next(), stop);
         }
     }
 
-    private async Task SendAsync(byte[] value, long due, CancellationToken stop)
+    private async Task SendAndMeasureAsync(byte[] value, long due, CancellationToken stop)
     {
         try
         {
@@ -54,7 +54,7 @@ internal sealed class ProduceRun(Producer producer, string topic, byte[][] value
         }
         finally
         {
-            _free.Release();
+            _inFlightSlots.Release();
         }
     }
 }

@@ -11,14 +11,14 @@ namespace Milena.Cli.Clusters;
 /// <summary><c>milena cluster</c>: brokers, health, features and the metadata quorum.</summary>
 internal static class WholeClusterCommands
 {
-    public static Command Create() => new("cluster") { Health("health"), Brokers(), Forget(), Features(), Upgrade(), Quorum() };
+    public static Command Create() => new("cluster") { CreateHealthCommand("health"), CreateBrokersCommand(), CreateForgetCommand(), CreateFeaturesCommand(), CreateUpgradeCommand(), CreateQuorumCommand() };
 
     /// <summary><c>milena status</c>, which is <c>milena cluster health</c> under the name that users try first.</summary>
-    public static Command CreateStatus() => Health("status");
+    public static Command CreateStatus() => CreateHealthCommand("status");
 
-    private static ClusterCommand Health(string name) => new(name, "tell whether all brokers and partitions are healthy", async session =>
+    private static ClusterCommand CreateHealthCommand(string name) => new(name, "tell whether all brokers and partitions are healthy", async session =>
     {
-        var cluster = await SurveyAsync(session).ConfigureAwait(false);
+        var cluster = await ScanClusterAsync(session).ConfigureAwait(false);
         var health = cluster.Health;
         if (health.Facts.Brokers.Any(broker => broker.AreDisksHidden))
         {
@@ -27,7 +27,7 @@ internal static class WholeClusterCommands
 
         // Overdue schedules do not affect the exit code, because the brokers still work.
         session.Warn(new OverdueSchedules().Check(health.Facts).Select(finding => $"{finding}"));
-        session.Output.Details(
+        session.Output.WriteDetails(
             ("cluster", cluster.ClusterId),
             ("healthy", health.IsHealthy),
             ("brokers", cluster.Brokers.Count),
@@ -55,10 +55,10 @@ internal static class WholeClusterCommands
     }, "Ends with 1 if they are not, or if that cannot be confirmed. 'milena topic list --unhealthy' names the topics. "
         + "'milena doctor' says what to do, and also checks connectors and queries.");
 
-    private static ClusterCommand Brokers() => new("brokers", "list brokers with what they hold", async session =>
+    private static ClusterCommand CreateBrokersCommand() => new("brokers", "list brokers with what they hold", async session =>
     {
-        var cluster = await SurveyAsync(session).ConfigureAwait(false);
-        session.Output.Rows(
+        var cluster = await ScanClusterAsync(session).ConfigureAwait(false);
+        session.Output.WriteRows(
             cluster.Brokers,
             "There are no brokers.",
             new("broker", broker => broker.Id),
@@ -71,7 +71,7 @@ internal static class WholeClusterCommands
             new("size", broker => broker.Bytes is { } bytes ? new ByteCount(bytes) : null));
     });
 
-    private static ClusterCommand Forget()
+    private static ClusterCommand CreateForgetCommand()
     {
         var broker = new Argument<int>("BROKER").Completing(ClusterNames.Brokers);
         var yes = Options.Yes();
@@ -86,14 +86,14 @@ internal static class WholeClusterCommands
 
             session.Confirm(yes, $"This has the cluster forget broker {session.Get(broker)}.");
             await session.Admin.UnregisterBrokerAsync(session.Get(broker)).ConfigureAwait(false);
-            session.Output.Done($"The cluster has forgotten broker {session.Get(broker)}.", ("broker", session.Get(broker)));
+            session.Output.WriteResult($"The cluster has forgotten broker {session.Get(broker)}.", ("broker", session.Get(broker)));
         }) { broker, yes };
     }
 
-    private static ClusterCommand Features() => new("features", "show the levels of features that the cluster has agreed on", async session =>
+    private static ClusterCommand CreateFeaturesCommand() => new("features", "show the levels of features that the cluster has agreed on", async session =>
     {
         var features = await session.Admin.DescribeFeaturesAsync().ConfigureAwait(false);
-        session.Output.Rows(
+        session.Output.WriteRows(
             features.Supported.OrderBy(feature => feature.Key, StringComparer.Ordinal).ToList(),
             "The cluster has no features.",
             new("feature", feature => feature.Key),
@@ -102,21 +102,21 @@ internal static class WholeClusterCommands
             new("highest", feature => feature.Value.Highest));
     }, "The lowest and highest are those that the program of the broker knows.");
 
-    private static ClusterCommand Upgrade()
+    private static ClusterCommand CreateUpgradeCommand()
     {
         var levels = new Argument<string[]>("FEATURE=LEVEL") { Arity = ArgumentArity.OneOrMore };
         var downgrade = new Option<bool>("--downgrade") { Description = "also to lower levels, where no metadata is lost by it" };
         var dryRun = Options.DryRun();
         return new ClusterCommand("upgrade", "have the cluster agree on other levels of features", async session =>
         {
-            var newLevels = Options.Assignments(session.Get(levels))
+            var newLevels = Options.ParseAssignments(session.Get(levels))
                 .ToDictionary(assignment => assignment.Key, assignment => ParseFeatureLevel(assignment.Value));
             var change = session.Get(downgrade) ? FeatureChange.SafeDowngrade : FeatureChange.UpgradeOnly;
             await session.Admin.UpdateFeaturesAsync(newLevels, change, session.Get(dryRun)).ConfigureAwait(false);
 
             var verb = session.Get(dryRun) ? "could agree" : "has agreed";
             var levelsText = string.Join(", ", newLevels.Select(pair => $"{pair.Key}={pair.Value}"));
-            session.Output.Done(
+            session.Output.WriteResult(
                 $"The cluster {verb} on {levelsText}.",
                 [.. newLevels.Select(pair => (pair.Key, (object?)pair.Value))]);
         }) { levels, downgrade, dryRun };
@@ -132,11 +132,11 @@ internal static class WholeClusterCommands
         return level;
     }
 
-    private static ClusterCommand Quorum() => new("quorum", "show the nodes that keep the cluster's metadata", async session =>
+    private static ClusterCommand CreateQuorumCommand() => new("quorum", "show the nodes that keep the cluster's metadata", async session =>
     {
         var quorum = await session.Admin.DescribeQuorumAsync().ConfigureAwait(false);
         var leaderEndOffset = quorum.Voters.FirstOrDefault(voter => voter.Id == quorum.Leader)?.LogEndOffset;
-        session.Output.Details(
+        session.Output.WriteDetails(
             ("leader", quorum.Leader),
             ("epoch", quorum.LeaderEpoch),
             ("committed", quorum.HighWatermark),
@@ -151,6 +151,6 @@ internal static class WholeClusterCommands
                 new("directory", entry => entry.Node.DirectoryId.ToString()))));
     });
 
-    private static Task<ClusterSnapshot> SurveyAsync(Session session) =>
+    private static Task<ClusterSnapshot> ScanClusterAsync(Session session) =>
         new ClusterScanner(session.Admin, session.Health, TimeProvider.System).TakeAsync(before: null, CancellationToken.None);
 }

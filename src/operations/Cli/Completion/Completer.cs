@@ -23,10 +23,10 @@ internal sealed partial class Completer(
             words.RemoveAt(words.Count - 1);
         }
 
-        return Find(words, partialWord).Where(found => found.Text.StartsWith(partialWord, StringComparison.Ordinal)).DistinctBy(found => found.Text);
+        return FindSuggestions(words, partialWord).Where(found => found.Text.StartsWith(partialWord, StringComparison.Ordinal)).DistinctBy(found => found.Text);
     }
 
-    private IEnumerable<Suggestion> Find(List<string> words, string partialWord)
+    private IEnumerable<Suggestion> FindSuggestions(List<string> words, string partialWord)
     {
         if (words.Count == 0 && !partialWord.StartsWith('-'))
         {
@@ -35,7 +35,7 @@ internal sealed partial class Completer(
 
         if (words.Count == 0 || words[0].StartsWith('-') || words[0] == start?.Name)
         {
-            return OptionsIn(start);
+            return SuggestOptionsFromHelp(start);
         }
 
         foreach (var command in others)
@@ -43,20 +43,20 @@ internal sealed partial class Completer(
             var nameWords = command.Name.Split(' ');
             if (nameWords.SequenceEqual(words.Take(nameWords.Length)))
             {
-                return [.. Next(words), .. OptionsIn(command)];
+                return [.. SuggestNextNameWord(words), .. SuggestOptionsFromHelp(command)];
             }
         }
 
         if (groups(words[0]) is { } group)
         {
-            return [.. Next(words), .. FindIn(group, words, partialWord)];
+            return [.. SuggestNextNameWord(words), .. SuggestInGroup(group, words, partialWord)];
         }
 
-        return Next(words);
+        return SuggestNextNameWord(words);
     }
 
     /// <summary>The next word in the names of commands that parse their own arguments.</summary>
-    private IEnumerable<Suggestion> Next(List<string> words)
+    private IEnumerable<Suggestion> SuggestNextNameWord(List<string> words)
     {
         foreach (var command in others)
         {
@@ -68,7 +68,7 @@ internal sealed partial class Completer(
         }
     }
 
-    private static IEnumerable<Suggestion> OptionsIn(ICommand? command)
+    private static IEnumerable<Suggestion> SuggestOptionsFromHelp(ICommand? command)
     {
         if (command is null)
         {
@@ -78,7 +78,7 @@ internal sealed partial class Completer(
         return OptionLine().Matches(command.Help).Select(match => new Suggestion(match.Groups["name"].Value, ""));
     }
 
-    private static IEnumerable<Suggestion> FindIn(Command group, List<string> words, string partialWord)
+    private static IEnumerable<Suggestion> SuggestInGroup(Command group, List<string> words, string partialWord)
     {
         var parsed = group.Parse(words, CommandTree.Parsing);
         var command = parsed.CommandResult.Command;
@@ -86,7 +86,7 @@ internal sealed partial class Completer(
         var precedingOption = command.Options.FirstOrDefault(option => option.Name == words[^1] || option.Aliases.Contains(words[^1]));
         if (precedingOption is not null && precedingOption.ValueType != typeof(bool))
         {
-            return Of(precedingOption.CompletionSources.SelectMany(source => source(context)));
+            return ToSuggestions(precedingOption.CompletionSources.SelectMany(source => source(context)));
         }
 
         if (partialWord.StartsWith('-'))
@@ -99,11 +99,11 @@ internal sealed partial class Completer(
         return
         [
             .. command.Subcommands.Select(subcommand => new Suggestion(subcommand.Name, subcommand.Description ?? "")),
-            .. Of(nextArgument?.CompletionSources.SelectMany(source => source(context)) ?? [])
+            .. ToSuggestions(nextArgument?.CompletionSources.SelectMany(source => source(context)) ?? [])
         ];
     }
 
-    private static IEnumerable<Suggestion> Of(IEnumerable<System.CommandLine.Completions.CompletionItem> items) =>
+    private static IEnumerable<Suggestion> ToSuggestions(IEnumerable<System.CommandLine.Completions.CompletionItem> items) =>
         items.Select(item => new Suggestion(item.Label, item.Detail ?? ""));
 
     [GeneratedRegex(@"^\s+(?:-\w, )?(?<name>--[a-z][a-z-]*)", RegexOptions.Multiline)]

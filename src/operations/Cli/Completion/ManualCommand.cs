@@ -28,14 +28,14 @@ internal sealed partial class ManualCommand(CommandTree tree) : ICommand
             ".SH NAME", @"milena \- event-streaming platform that speaks Kafka's protocol",
             ".SH SYNOPSIS", @"\fBmilena\fR [\fICOMMAND\fR] [\fIoptions\fR]",
             ".SH DESCRIPTION", "Without a command, the program runs a node. The other commands work on any Kafka-compatible cluster.",
-            ".SH COMMANDS", .. tree.Helps.SelectMany(command => SectionOf(command.Name, command.Help)),
+            ".SH COMMANDS", .. tree.Helps.SelectMany(command => FormatSection(command.Name, command.Help)),
         ];
         terminal.Output.Write(string.Join('\n', lines) + '\n');
         return Task.FromResult(ExitCodes.Success);
     }
 
     /// <summary>A help text has a usage line, paragraphs, and indented lines: rows of a table with their further lines, or examples.</summary>
-    private static IEnumerable<string> SectionOf(string name, string help)
+    private static IEnumerable<string> FormatSection(string name, string help)
     {
         yield return $".SS {CommandTree.Program} {name}";
         var isInRow = false;
@@ -48,17 +48,17 @@ internal sealed partial class ManualCommand(CommandTree tree) : ICommand
             yield return line switch
             {
                 "" => ".PP",
-                _ when row.Success => $".TP\n\\fB{Escaped(row.Groups["term"].Value)}\\fR\n{Escaped(row.Groups["text"].Value)}",
-                [' ', ..] when !isInRow => $".nf\n{Escaped(line)}\n.fi",
+                _ when row.Success => $".TP\n\\fB{EscapeRoff(row.Groups["term"].Value)}\\fR\n{EscapeRoff(row.Groups["text"].Value)}",
+                [' ', ..] when !isInRow => $".nf\n{EscapeRoff(line)}\n.fi",
                 // A line that begins a sentence may follow one that ends in a command, without a full stop.
-                _ when line.Trim() is [>= 'A' and <= 'Z', >= 'a' and <= 'z', ..] sentence => $".br\n{Escaped(sentence)}",
-                _ => Escaped(line.Trim()),
+                _ when line.Trim() is [>= 'A' and <= 'Z', >= 'a' and <= 'z', ..] sentence => $".br\n{EscapeRoff(sentence)}",
+                _ => EscapeRoff(line.Trim()),
             };
         }
     }
 
     /// <summary>Roff takes a leading dot for a request, and would print hyphens and quotes in forms that a shell does not know.</summary>
-    private static string Escaped(string text) => @"\&" + Padding().Replace(text, " ")
+    private static string EscapeRoff(string text) => @"\&" + Padding().Replace(text, " ")
         .Replace(@"\", @"\e", StringComparison.Ordinal).Replace("-", @"\-", StringComparison.Ordinal)
         .Replace("'", @"\(aq", StringComparison.Ordinal).Replace("~", @"\(ti", StringComparison.Ordinal);
 

@@ -12,9 +12,9 @@ internal static class ConfigCommands
 {
     private const string AllBrokers = "all";
 
-    private static readonly ResourceManager Meanings = new("SettingTexts", typeof(ConfigCommands).Assembly);
+    private static readonly ResourceManager SettingDescriptions = new("SettingTexts", typeof(ConfigCommands).Assembly);
 
-    public static Command Create() => new("config") { Describe(), Set(), Reset() };
+    public static Command Create() => new("config") { CreateDescribeCommand(), CreateSetCommand(), CreateResetCommand() };
 
     /// <summary>Changes settings, after asking the user if that cannot be undone.</summary>
     public static async Task AlterAsync(Session session, ConfigResource resource, ConfigChange[] changes, Option<bool> yes)
@@ -27,15 +27,15 @@ internal static class ConfigCommands
         await session.Admin.AlterConfigsAsync(resource, changes).ConfigureAwait(false);
     }
 
-    private static ClusterCommand Describe()
+    private static ClusterCommand CreateDescribeCommand()
     {
-        var kind = Kind();
-        var name = Name();
+        var kind = CreateKindArgument();
+        var name = CreateNameArgument();
         var keys = new Argument<string[]>("SETTING") { Arity = ArgumentArity.ZeroOrMore, Description = "only these" };
         var all = new Option<bool>("--all", "-a") { Description = "also the settings that have their defaults" };
         return new ClusterCommand("describe", "show settings, what they mean, and where their values come from", async session =>
         {
-            var resource = ResourceOf(session.Get(kind), session.Get(name));
+            var resource = ParseResource(session.Get(kind), session.Get(name));
             var selectedKeys = session.Get(keys);
             var keyFilter = selectedKeys.Length > 0 ? selectedKeys : null;
             var described = await session.Admin.DescribeConfigsAsync([resource], keyFilter, includeDocumentation: true)
@@ -47,40 +47,40 @@ internal static class ConfigCommands
             var emptyMessage = keyFilter is null
                 ? "All settings have their defaults. To see them: --all"
                 : $"There is no such setting of {resource}.";
-            session.Output.Rows(
+            session.Output.WriteRows(
                 settings,
                 emptyMessage,
                 new("setting", setting => setting.Name),
                 new("value", setting => setting.IsSensitive ? "(secret)" : setting.Value),
-                new("source", setting => SourceOf(setting.Source)),
-                new("meaning", MeaningOf));
+                new("source", setting => FormatSource(setting.Source)),
+                new("meaning", GetDocumentation));
         }) { kind, name, keys, all };
     }
 
-    private static ClusterCommand Set()
+    private static ClusterCommand CreateSetCommand()
     {
-        var kind = Kind();
-        var name = Name();
+        var kind = CreateKindArgument();
+        var name = CreateNameArgument();
         var settings = new Argument<string[]>("SETTING=VALUE") { Arity = ArgumentArity.OneOrMore };
         var yes = Options.Yes();
         return new ClusterCommand("set", "change settings", async session =>
         {
-            var resource = ResourceOf(session.Get(kind), session.Get(name));
-            var values = Options.Assignments(session.Get(settings));
+            var resource = ParseResource(session.Get(kind), session.Get(name));
+            var values = Options.ParseAssignments(session.Get(settings));
             await AlterAsync(session, resource, [.. values.Select(value => ConfigChange.Set(value.Key, value.Value))], yes).ConfigureAwait(false);
             var notes = "";
             if (session.Get(kind) == "broker" && !session.Output.IsJson)
             {
-                notes = await NotesOnEffectAsync(session, resource, [.. values.Keys]).ConfigureAwait(false);
+                notes = await DescribeIgnoredSettingsAsync(session, resource, [.. values.Keys]).ConfigureAwait(false);
             }
 
-            session.Output.Done(
+            session.Output.WriteResult(
                 $"Changed {string.Join(", ", values.Keys)} of {resource}.{notes}", (session.Get(kind), resource.Name), ("changed", values.Keys));
         }, "The others stay as they are.") { kind, name, settings, yes };
     }
 
     /// <summary>Milena's brokers say in a setting's documentation that its value has no effect.</summary>
-    private static async Task<string> NotesOnEffectAsync(Session session, ConfigResource resource, string[] names)
+    private static async Task<string> DescribeIgnoredSettingsAsync(Session session, ConfigResource resource, string[] names)
     {
         var described = await session.Admin.DescribeConfigsAsync([resource], names, includeDocumentation: true).ConfigureAwait(false);
         if (described.Errors.Count > 0)
@@ -93,35 +93,35 @@ internal static class ConfigCommands
             .Select(setting => $" {setting.Name}: {setting.Documentation}"));
     }
 
-    private static ClusterCommand Reset()
+    private static ClusterCommand CreateResetCommand()
     {
-        var kind = Kind();
-        var name = Name();
+        var kind = CreateKindArgument();
+        var name = CreateNameArgument();
         var keys = new Argument<string[]>("SETTING") { Arity = ArgumentArity.OneOrMore };
         var yes = Options.Yes();
         return new ClusterCommand("reset", "reset settings to the cluster's values", async session =>
         {
-            var resource = ResourceOf(session.Get(kind), session.Get(name));
+            var resource = ParseResource(session.Get(kind), session.Get(name));
             await AlterAsync(session, resource, [.. session.Get(keys).Select(ConfigChange.Reset)], yes).ConfigureAwait(false);
-            session.Output.Done(
+            session.Output.WriteResult(
                 $"Reset {string.Join(", ", session.Get(keys))} of {resource}.", (session.Get(kind), resource.Name), ("changed", session.Get(keys)));
         }) { kind, name, keys, yes };
     }
 
-    private static Argument<string> Kind()
+    private static Argument<string> CreateKindArgument()
     {
         var kind = new Argument<string>("KIND") { Description = "topic, broker or group" };
         kind.OneOf("topic", "broker", "group");
         return kind;
     }
 
-    private static Argument<string> Name() =>
+    private static Argument<string> CreateNameArgument() =>
         new Argument<string>("NAME")
         {
             Description = $"of the topic or group, or the broker's number; {AllBrokers}: what applies to brokers without a value of their own"
-        }.Completing(NamesFor);
+        }.Completing(CompleteResourceNames);
 
-    private static IEnumerable<string> NamesFor(CompletionContext context) => context.ParseResult.GetValue<string>("KIND") switch
+    private static IEnumerable<string> CompleteResourceNames(CompletionContext context) => context.ParseResult.GetValue<string>("KIND") switch
     {
         "topic" => ClusterNames.Topics(context),
         "group" => ClusterNames.Groups(context),
@@ -129,7 +129,7 @@ internal static class ConfigCommands
         _ => [],
     };
 
-    private static ConfigResource ResourceOf(string kind, string name) => kind switch
+    private static ConfigResource ParseResource(string kind, string name) => kind switch
     {
         "topic" => ConfigResource.Topic(name),
         "group" => ConfigResource.Group(name),
@@ -142,7 +142,7 @@ internal static class ConfigCommands
     /// <summary>
     /// The broker's documentation of the setting. Brokers before 0.4.0 send none; the text then comes from this program's resources.
     /// </summary>
-    private static string? MeaningOf(ConfigEntry setting)
+    private static string? GetDocumentation(ConfigEntry setting)
     {
         if (!string.IsNullOrWhiteSpace(setting.Documentation))
         {
@@ -151,16 +151,16 @@ internal static class ConfigCommands
 
         // Most topic settings take their default from a broker setting of the same name with this prefix.
         const string BrokerPrefix = "log.";
-        var description = Meanings.GetString(setting.Name, null);
+        var description = SettingDescriptions.GetString(setting.Name, null);
         if (description is null && setting.Name.StartsWith(BrokerPrefix, StringComparison.Ordinal))
         {
-            return Meanings.GetString(setting.Name[BrokerPrefix.Length..], null);
+            return SettingDescriptions.GetString(setting.Name[BrokerPrefix.Length..], null);
         }
 
         return description;
     }
 
-    private static string SourceOf(ConfigSource source) => source switch
+    private static string FormatSource(ConfigSource source) => source switch
     {
         ConfigSource.AllBrokers => "all brokers",
         ConfigSource.StartOfBroker => "broker's start",

@@ -57,31 +57,31 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
 
         List<Func<Task>> parts =
         [
-            BrokersAsync,
-            () => CommandAsync("verdict.jsonl", "doctor"),
-            () => CommandAsync("cluster/health.jsonl", "cluster", "health"),
-            () => CommandAsync("cluster/quorum.jsonl", "cluster", "quorum"),
-            () => CommandAsync("cluster/log-directories.jsonl", "partition", "directories"),
-            () => CommandAsync("cluster/reassignments.jsonl", "partition", "moves"),
-            () => CommandAsync("cluster/transactions.jsonl", "transaction", "list"),
-            () => CommandAsync("cluster/quotas.jsonl", "quota", "list"),
-            () => CommandAsync("versions/features.jsonl", "cluster", "features"),
+            CollectBrokersAsync,
+            () => CollectCommandOutputAsync("verdict.jsonl", "doctor"),
+            () => CollectCommandOutputAsync("cluster/health.jsonl", "cluster", "health"),
+            () => CollectCommandOutputAsync("cluster/quorum.jsonl", "cluster", "quorum"),
+            () => CollectCommandOutputAsync("cluster/log-directories.jsonl", "partition", "directories"),
+            () => CollectCommandOutputAsync("cluster/reassignments.jsonl", "partition", "moves"),
+            () => CollectCommandOutputAsync("cluster/transactions.jsonl", "transaction", "list"),
+            () => CollectCommandOutputAsync("cluster/quotas.jsonl", "quota", "list"),
+            () => CollectCommandOutputAsync("versions/features.jsonl", "cluster", "features"),
             () => ListAndDescribeAsync("topic", "--internal"),
             () => ListAndDescribeAsync("group"),
-            () => GetAsync("schemas/subjects.json", Service.Registry, "subjects"),
-            ConnectorsAsync,
-            () => GetAsync("versions/connect.json", Service.Connect, ""),
-            () => PartAsync("sql/catalog.json", CatalogAsync),
-            () => GetAsync("versions/sql.json", Service.Sql, "info"),
+            () => CollectServiceJsonAsync("schemas/subjects.json", Service.Registry, "subjects"),
+            CollectConnectorsAsync,
+            () => CollectServiceJsonAsync("versions/connect.json", Service.Connect, ""),
+            () => CollectPartAsync("sql/catalog.json", ReadSqlCatalogAsync),
+            () => CollectServiceJsonAsync("versions/sql.json", Service.Sql, "info"),
         ];
         foreach (var (index, url) in metrics.Index())
         {
-            parts.Add(() => MetricsAsync(url, index + 1));
+            parts.Add(() => CollectMetricsAsync(url, index + 1));
         }
 
         foreach (var (index, path) in logs.Index())
         {
-            parts.Add(() => PartAsync($"logs/{index + 1}-{Path.GetFileName(path)}", () => TailAsync(path)));
+            parts.Add(() => CollectPartAsync($"logs/{index + 1}-{Path.GetFileName(path)}", () => ReadLogTailAsync(path)));
         }
 
         await Parallel.ForEachAsync(parts, new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrency }, async (part, _) => await part());
@@ -97,7 +97,7 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
             var isJson = Path.GetExtension(name) is ".json" or ".jsonl" && !name.StartsWith("logs/", StringComparison.Ordinal);
             if (isJson)
             {
-                entry.Write(string.Concat(Objects(text).Select(node => $"{Hidden(node)?.ToJsonString(Json)}\n")));
+                entry.Write(string.Concat(ParseJsonLines(text).Select(node => $"{RedactSecrets(node)?.ToJsonString(Json)}\n")));
             }
             else
             {
@@ -106,10 +106,10 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
         }
     }
 
-    private static IEnumerable<JsonNode?> Objects(string lines) =>
+    private static IEnumerable<JsonNode?> ParseJsonLines(string lines) =>
         lines.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line));
 
-    private static async Task<string> TailAsync(string path)
+    private static async Task<string> ReadLogTailAsync(string path)
     {
         // Reads all of it, since a pipe cannot seek, and only its start tells the encoding.
         using var reader = new StreamReader(new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete));
@@ -139,11 +139,11 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
     }
 
     /// <summary>Redacts secrets in each unescaped string, and the values of settings whose names indicate a secret.</summary>
-    private JsonNode? Hidden(JsonNode? node) => node switch
+    private JsonNode? RedactSecrets(JsonNode? node) => node switch
     {
         JsonObject members =>
             new JsonObject(members.Select(member => KeyValuePair.Create(member.Key, RedactMember(members, member)))),
-        JsonArray items => new JsonArray([.. items.Select(Hidden)]),
+        JsonArray items => new JsonArray([.. items.Select(RedactSecrets)]),
         JsonValue value when value.TryGetValue<string>(out var text) => _secrets.Hide(text),
         _ => node?.DeepClone(),
     };
@@ -153,25 +153,25 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
         var isSecretSetting = member is { Key: "value", Value: { } value }
             && parent["setting"] is { } name
             && Secrets.IsSecret($"{name}", $"{value}");
-        return isSecretSetting ? Secrets.Hidden : Hidden(member.Value);
+        return isSecretSetting ? Secrets.Hidden : RedactSecrets(member.Value);
     }
 
-    private async Task BrokersAsync()
+    private async Task CollectBrokersAsync()
     {
-        var brokers = await CommandAsync("cluster/brokers.jsonl", "cluster", "brokers");
-        await CommandAsync("settings/all-brokers.jsonl", "config", "describe", "broker", "all");
+        var brokers = await CollectCommandOutputAsync("cluster/brokers.jsonl", "cluster", "brokers");
+        await CollectCommandOutputAsync("settings/all-brokers.jsonl", "config", "describe", "broker", "all");
         await Task.WhenAll(brokers.Select(broker => $"{broker?["broker"]}")
-            .Select(id => CommandAsync($"settings/broker-{id}.jsonl", "config", "describe", "broker", id, "--all")));
+            .Select(id => CollectCommandOutputAsync($"settings/broker-{id}.jsonl", "config", "describe", "broker", id, "--all")));
     }
 
     private async Task ListAndDescribeAsync(string kind, params string[] options)
     {
-        var listed = await CommandAsync($"{kind}s/list.jsonl", [kind, "list", .. options]);
+        var listed = await CollectCommandOutputAsync($"{kind}s/list.jsonl", [kind, "list", .. options]);
         var names = listed.Select(node => $"{node?[kind]}").ToList();
         var done = 0;
         for (var runs = 0; done < names.Count && runs < MaxFailures; runs++)
         {
-            var described = await CommandAsync($"{kind}s/details.jsonl", [kind, "describe", "--", .. names[done..]]);
+            var described = await CollectCommandOutputAsync($"{kind}s/details.jsonl", [kind, "describe", "--", .. names[done..]]);
             // The command ends at the first name that fails, such as one that was deleted meanwhile. Skip that name.
             done += described.Count + 1;
             if (done < names.Count && runs + 1 == MaxFailures)
@@ -182,7 +182,7 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
     }
 
     /// <returns>What the command has written, also if it has failed later.</returns>
-    private async Task<List<JsonNode?>> CommandAsync(string name, params string[] words)
+    private async Task<List<JsonNode?>> CollectCommandOutputAsync(string name, params string[] words)
     {
         using var output = new StringWriter { NewLine = "\n" };
         using var errors = new StringWriter();
@@ -200,31 +200,31 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
             _parts[name] = _parts.GetValueOrDefault(name) + output;
         }
 
-        return [.. Objects(output.ToString())];
+        return [.. ParseJsonLines(output.ToString())];
     }
 
-    private async Task ConnectorsAsync()
+    private async Task CollectConnectorsAsync()
     {
-        await PartAsync("connectors/settings.yaml", async () =>
+        await CollectPartAsync("connectors/settings.yaml", async () =>
             ResourceWriter.TextOf(await services.Servers.ExportAsync("connectors", new(), _secrets, _missing.Enqueue)));
-        await GetAsync("connectors/status.json", Service.Connect, "connectors?expand=status");
-        await GetAsync("versions/plugins.json", Service.Connect, "connector-plugins");
+        await CollectServiceJsonAsync("connectors/status.json", Service.Connect, "connectors?expand=status");
+        await CollectServiceJsonAsync("versions/plugins.json", Service.Connect, "connector-plugins");
     }
 
-    private async Task<string> CatalogAsync()
+    private async Task<string> ReadSqlCatalogAsync()
     {
-        using var sql = new SqlClient(services.Of(Service.Sql));
+        using var sql = new SqlClient(services.GetOrOpenClient(Service.Sql));
         return JsonSerializer.Serialize(await SqlCatalog.LoadAsync(sql), Json);
     }
 
-    private Task GetAsync(string name, Service service, string path) => PartAsync(name, async () =>
+    private Task CollectServiceJsonAsync(string name, Service service, string path) => CollectPartAsync(name, async () =>
     {
-        var json = await services.Of(service).GetStringAsync(new Uri(path, UriKind.Relative));
+        var json = await services.GetOrOpenClient(service).GetStringAsync(new Uri(path, UriKind.Relative));
         return JsonNode.Parse(json)?.ToJsonString() ?? "null";
     });
 
     /// <summary>These ports take no login, so the user's is not sent there.</summary>
-    private Task MetricsAsync(string url, int number) => PartAsync($"metrics/{number}.txt", async () =>
+    private Task CollectMetricsAsync(string url, int number) => CollectPartAsync($"metrics/{number}.txt", async () =>
     {
         using var http = ServiceConnections.Open(url, "--metrics", ClientSettings.None);
         var address = http.BaseAddress!;
@@ -233,14 +233,14 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
         return $"# {page}\n{await http.GetStringAsync(page)}";
     });
 
-    private async Task PartAsync(string name, Func<Task<string>> read)
+    private async Task CollectPartAsync(string name, Func<Task<string>> read)
     {
         try
         {
             _parts[name] = await read();
         }
         catch (Exception e) when (e is CommandException or IOException or UnauthorizedAccessException or ArgumentException
-            || ServiceConnections.IsOfService(e))
+            || ServiceConnections.IsServiceError(e))
         {
             _missing.Enqueue($"{name}: {e.Message.ReplaceLineEndings(" ")}");
         }

@@ -9,9 +9,9 @@ namespace Milena.Cli.Diagnostics;
 /// <summary><c>milena debug</c>.</summary>
 internal static class DebugCommands
 {
-    public static Command Create() => new("debug") { Bundle() };
+    public static Command Create() => new("debug") { CreateBundleCommand() };
 
-    private static ClusterCommand Bundle()
+    private static ClusterCommand CreateBundleCommand()
     {
         var file = new Argument<string?>("FILE")
         {
@@ -45,7 +45,7 @@ internal static class DebugCommands
             try
             {
                 // Open it first: a wrong path should not show only after all the waiting.
-                await using var zip = new ZipArchive(CreatePrivately(path), ZipArchiveMode.Create);
+                await using var zip = new ZipArchive(CreateOwnerOnlyFile(path), ZipArchiveMode.Create);
                 await bundle.CollectAsync(session.Get(metrics)!, session.Get(logs)!);
                 bundle.WriteTo(zip);
             }
@@ -55,7 +55,7 @@ internal static class DebugCommands
             }
 
             session.Warn(bundle.Missing);
-            session.Output.Done(
+            session.Output.WriteResult(
                 $"Wrote {path}. Logs and errors in it may quote data: look through it before you pass it on.",
                 ("file", path),
                 ("missing", bundle.Missing));
@@ -63,7 +63,7 @@ internal static class DebugCommands
         { file, metrics, logs, services.All };
     }
 
-    private static FileStream CreatePrivately(string path)
+    private static FileStream CreateOwnerOnlyFile(string path)
     {
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
         if (!OperatingSystem.IsWindows())

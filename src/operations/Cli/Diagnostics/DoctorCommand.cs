@@ -20,9 +20,9 @@ internal static class DoctorCommand
         return new ClusterCommand("doctor", "tell what endangers a cluster and its machine, and what to do", async session =>
         {
             var output = session.Get(json) ? new Output(session.Terminal.Output, isJson: true) : session.Output;
-            var inspectsMachine = session.Get(data) is not null || IsHere(session.Server);
-            var machine = inspectsMachine ? Read(session.Get(data)) : null;
-            var (facts, connectionFailure) = await ReadAsync(session, machine).ConfigureAwait(false);
+            var inspectsMachine = session.Get(data) is not null || IsOnThisMachine(session.Server);
+            var machine = inspectsMachine ? ReadMachineFacts(session.Get(data)) : null;
+            var (facts, connectionFailure) = await ReadClusterFactsAsync(session, machine).ConfigureAwait(false);
             List<Finding> findings = [.. Checks.Check(facts)];
             if (connectionFailure is not null)
             {
@@ -31,12 +31,12 @@ internal static class DoctorCommand
 
             foreach (var finding in findings)
             {
-                output.Done($"{finding}", ("danger", finding.DangerName), ("problem", finding.Problem), ("remedy", finding.Remedy));
+                output.WriteResult($"{finding}", ("danger", finding.DangerName), ("problem", finding.Problem), ("remedy", finding.Remedy));
             }
 
             if (findings.Count == 0 && !output.IsJson)
             {
-                output.Done("Nothing is wrong.");
+                output.WriteResult("Nothing is wrong.");
             }
 
             if (connectionFailure is not null)
@@ -50,7 +50,7 @@ internal static class DoctorCommand
         { data, json };
     }
 
-    private static MachineFacts Read(string? dataDirectory)
+    private static MachineFacts ReadMachineFacts(string? dataDirectory)
     {
         try
         {
@@ -63,7 +63,7 @@ internal static class DoctorCommand
     }
 
     /// <summary>Reads the cluster's facts. If no broker responds, the machine's facts are still returned, because they may show why.</summary>
-    private static async Task<(Facts Facts, Finding? Silence)> ReadAsync(Session session, MachineFacts? machine)
+    private static async Task<(Facts Facts, Finding? Silence)> ReadClusterFactsAsync(Session session, MachineFacts? machine)
     {
         if (session.Server.Contains("://", StringComparison.Ordinal))
         {
@@ -88,7 +88,7 @@ internal static class DoctorCommand
             new Finding(Danger.Serious, $"The cluster at {session.Server} cannot be looked at.", await unreachable.Task.ConfigureAwait(false)));
     }
 
-    private static bool IsHere(string server) =>
+    private static bool IsOnThisMachine(string server) =>
         server.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).All(IsLoopback);
 
     private static bool IsLoopback(string address)

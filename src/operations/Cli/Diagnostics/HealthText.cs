@@ -10,23 +10,23 @@ internal static class HealthText
 
     private const string Healthy = "ok";
 
-    public static string OfBroker(HealthState state) => state.Worst == SymptomKind.OutOfSync ? "out of sync" : Of(state.Worst);
+    public static string OfBroker(HealthState state) => state.Worst == SymptomKind.OutOfSync ? "out of sync" : FormatSymptom(state.Worst);
 
     public static string OfDirectory(HealthState state) =>
-        state.Worst == SymptomKind.FailedDirectory ? nameof(ErrorCode.KafkaStorageError) : Of(state.Worst);
+        state.Worst == SymptomKind.FailedDirectory ? nameof(ErrorCode.KafkaStorageError) : FormatSymptom(state.Worst);
 
     /// <summary>With the number of partitions that have each symptom.</summary>
     public static string OfTopic(HealthState state)
     {
         if (state.Worst is null or SymptomKind.Unknown)
         {
-            return Of(state.Worst);
+            return FormatSymptom(state.Worst);
         }
 
-        return string.Join(", ", state.Symptoms.Select(symptom => $"{symptom.Partitions} {Of(symptom.Kind)}"));
+        return string.Join(", ", state.Symptoms.Select(symptom => $"{symptom.Partitions} {FormatSymptom(symptom.Kind)}"));
     }
 
-    private static string Of(SymptomKind? kind) => kind switch
+    private static string FormatSymptom(SymptomKind? kind) => kind switch
     {
         null => Healthy,
         SymptomKind.Silent => "silent",

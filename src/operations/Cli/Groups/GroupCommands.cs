@@ -10,9 +10,9 @@ namespace Milena.Cli.Groups;
 /// <summary><c>milena group</c>: consumers and how far they have read.</summary>
 internal static class GroupCommands
 {
-    public static Command Create() => new("group") { List(), Describe(), GroupReset.Create(), Delete() };
+    public static Command Create() => new("group") { CreateListCommand(), CreateDescribeCommand(), GroupReset.Create(), CreateDeleteCommand() };
 
-    private static ClusterCommand List()
+    private static ClusterCommand CreateListCommand()
     {
         var text = new Argument<string?>("TEXT") { Arity = ArgumentArity.ZeroOrOne, Description = "only groups with this in their names" };
         var state = new Option<string?>("--state") { HelpName = "STATE", Description = "only groups in this state, such as stable or empty" };
@@ -39,7 +39,7 @@ internal static class GroupCommands
                 session.Warn([page.Problem]);
             }
 
-            session.Output.Rows(
+            session.Output.WriteRows(
                 groups,
                 await session.DescribeEmptyAsync(AclResourceType.Group, groups.Count, "There are no such groups.").ConfigureAwait(false),
                 new("group", group => group.Group.Id),
@@ -50,16 +50,16 @@ internal static class GroupCommands
         }, "The lag is the number of records that a group has not read yet.") { text, state, type, byLag };
     }
 
-    private static ClusterCommand Describe()
+    private static ClusterCommand CreateDescribeCommand()
     {
-        var names = Names();
+        var names = CreateGroupsArgument();
         return new ClusterCommand("describe", "show the offsets, lag and members of groups", async session =>
         {
             var lagSince = session.Output.TextOrJson("lag since", json: "unread since");
             foreach (var name in session.Get(names))
             {
                 var (group, lag, partitions) = await session.Client.InspectGroupAsync(name, withTimes: true).ConfigureAwait(false);
-                session.Output.Details(
+                session.Output.WriteDetails(
                     ("group", name),
                     ("type", group.Type),
                     ("state", group.State),
@@ -86,9 +86,9 @@ internal static class GroupCommands
         }) { names };
     }
 
-    private static ClusterCommand Delete()
+    private static ClusterCommand CreateDeleteCommand()
     {
-        var names = Names();
+        var names = CreateGroupsArgument();
         var topics = new Option<string[]>("--topic")
         {
             HelpName = "TOPIC",
@@ -103,14 +103,14 @@ internal static class GroupCommands
             if (selectedTopics.Length == 0)
             {
                 (await session.Admin.DescribeGroupsAsync(groups).ConfigureAwait(false)).ThrowIfFailed();
-                session.Confirm(yes, $"This deletes {Quote(groups)}: their consumers lose their offsets.");
+                session.Confirm(yes, $"This deletes {QuoteNames(groups)}: their consumers lose their offsets.");
                 var deleted = await session.Admin.DeleteGroupsAsync(groups).ConfigureAwait(false);
-                Report(session, deleted.Succeeded);
+                ReportDeletedGroups(session, deleted.Succeeded);
                 deleted.ThrowIfFailed();
                 return;
             }
 
-            session.Confirm(yes, $"This deletes the offsets of {Quote(groups)} in {Quote(selectedTopics)}.");
+            session.Confirm(yes, $"This deletes the offsets of {QuoteNames(groups)} in {QuoteNames(selectedTopics)}.");
             foreach (var group in groups)
             {
                 var described = await session.Admin.DescribeGroupAsync(group).ConfigureAwait(false);
@@ -119,20 +119,20 @@ internal static class GroupCommands
                     await session.Admin.ForgetTopicAsync(described, topic).ConfigureAwait(false);
                 }
 
-                session.Output.Done($"Deleted the offsets of the group '{group}' in {Quote(selectedTopics)}.", ("group", group), ("topics", selectedTopics));
+                session.Output.WriteResult($"Deleted the offsets of the group '{group}' in {QuoteNames(selectedTopics)}.", ("group", group), ("topics", selectedTopics));
             }
         }, "They must have no members.") { names, topics, yes };
     }
 
-    private static void Report(Session session, IEnumerable<string> deleted)
+    private static void ReportDeletedGroups(Session session, IEnumerable<string> deleted)
     {
         foreach (var group in deleted)
         {
-            session.Output.Done($"Deleted the group '{group}'.", ("group", group));
+            session.Output.WriteResult($"Deleted the group '{group}'.", ("group", group));
         }
     }
 
-    private static Argument<string[]> Names() => new Argument<string[]>("GROUP") { Arity = ArgumentArity.OneOrMore }.Completing(ClusterNames.Groups);
+    private static Argument<string[]> CreateGroupsArgument() => new Argument<string[]>("GROUP") { Arity = ArgumentArity.OneOrMore }.Completing(ClusterNames.Groups);
 
-    private static string Quote(IEnumerable<string> names) => string.Join(", ", names.Select(name => $"'{name}'"));
+    private static string QuoteNames(IEnumerable<string> names) => string.Join(", ", names.Select(name => $"'{name}'"));
 }

@@ -30,11 +30,11 @@ internal static class GroupReset
         var yes = Options.Yes();
         return new ClusterCommand("reset", "reset the offsets of a group", async session =>
         {
-            var target = TargetOf(session.Get(to)!, DateTimeOffset.UtcNow);
+            var target = ParseTarget(session.Get(to)!, DateTimeOffset.UtcNow);
             ResetScope[] selectedScopes = [.. session.Get(scopes)!.Select(PartitionText.Parse)];
             var scopeFilter = selectedScopes.Length > 0 ? selectedScopes : null;
             var plan = await session.Client.PlanResetAsync(session.Get(name), target, scopeFilter).ConfigureAwait(false);
-            session.Output.Rows(
+            session.Output.WriteRows(
                 plan.Steps,
                 "",
                 new("topic", step => step.Partition.Topic),
@@ -61,13 +61,13 @@ internal static class GroupReset
             (await session.Client.ResetAsync(plan).ConfigureAwait(false)).ThrowIfFailed();
             if (!session.Output.IsJson)
             {
-                session.Output.Done($"The offsets of the group '{plan.Group}' are reset.");
+                session.Output.WriteResult($"The offsets of the group '{plan.Group}' are reset.");
             }
         }, "Shows first what will be read again. The group must have no members.") { name, to, scopes, dryRun, yes };
     }
 
     /// <exception cref="CommandException">The text is not a valid position.</exception>
-    internal static ResetTarget TargetOf(string text, DateTimeOffset now)
+    internal static ResetTarget ParseTarget(string text, DateTimeOffset now)
     {
         if (text is "earliest")
         {

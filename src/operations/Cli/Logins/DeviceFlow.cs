@@ -10,7 +10,7 @@ namespace Milena.Cli.Logins;
 internal sealed class DeviceFlow(OidcClient client, TextWriter screen, Func<TimeSpan, CancellationToken, Task> wait)
 {
     /// <summary>The RFC's default interval, and its step for slowing down.</summary>
-    private static readonly TimeSpan Step = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan PollIntervalStep = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan UnknownLifetime = TimeSpan.FromMinutes(10);
 
@@ -20,7 +20,7 @@ internal sealed class DeviceFlow(OidcClient client, TextWriter screen, Func<Time
     public async Task<OidcResponse> RunAsync(string? scopes, CancellationToken cancellation)
     {
         var discovery = await client.DiscoverAsync(cancellation).ConfigureAwait(false);
-        var (device, verifier) = await BeginAsync(scopes ?? OidcClient.DefaultScopes(discovery), cancellation).ConfigureAwait(false);
+        var (device, verifier) = await RequestDeviceCodeAsync(scopes ?? OidcClient.DefaultScopes(discovery), cancellation).ConfigureAwait(false);
         var form = new Dictionary<string, string>
         {
             ["grant_type"] = "urn:ietf:params:oauth:grant-type:device_code",
@@ -34,7 +34,7 @@ internal sealed class DeviceFlow(OidcClient client, TextWriter screen, Func<Time
         // verification_url is Google's name.
         var url = device["verification_uri_complete"] ?? device["verification_url"] ?? device.Required("verification_uri");
         screen.WriteLine(SafeText.Line($"Open {url} and confirm the code {device.Required("user_code")}"));
-        var interval = TimeSpan.FromSeconds(Math.Clamp((device.Seconds("interval") ?? Step).TotalSeconds, 1, 60));
+        var interval = TimeSpan.FromSeconds(Math.Clamp((device.Seconds("interval") ?? PollIntervalStep).TotalSeconds, 1, 60));
         for (var timeLeft = device.Seconds("expires_in") ?? UnknownLifetime; timeLeft > TimeSpan.Zero; timeLeft -= interval)
         {
             await wait(interval, cancellation).ConfigureAwait(false);
@@ -46,13 +46,13 @@ internal sealed class DeviceFlow(OidcClient client, TextWriter screen, Func<Time
             {
                 if (e.Error == "slow_down")
                 {
-                    interval += Step;
+                    interval += PollIntervalStep;
                 }
             }
             catch (OidcException e) when (e.Error is null)
             {
                 screen.WriteLine(SafeText.Line($"{e.Message} Still waiting."));
-                interval += Step;
+                interval += PollIntervalStep;
             }
         }
 
@@ -60,7 +60,7 @@ internal sealed class DeviceFlow(OidcClient client, TextWriter screen, Func<Time
     }
 
     /// <summary>PKCE is no part of this grant, so it is used only on demand. Keycloak demands it of a client that enforces PKCE.</summary>
-    private async Task<(OidcResponse Device, string? Verifier)> BeginAsync(string scopes, CancellationToken cancellation)
+    private async Task<(OidcResponse Device, string? Verifier)> RequestDeviceCodeAsync(string scopes, CancellationToken cancellation)
     {
         const string Endpoint = "device_authorization_endpoint";
         var form = new Dictionary<string, string> { ["scope"] = scopes };

@@ -35,7 +35,7 @@ internal static class LoginCommands
             var flow = new DeviceFlow(pendingLogin.CreateClient(), session.Terminal.Errors, Task.Delay);
             var tokens = await flow.RunAsync(pendingLogin.Scopes, session.Stopped).ConfigureAwait(false);
             var login = pendingLogin.With(tokens, TimeProvider.System.GetUtcNow());
-            await VerifyAsync(session, login).ConfigureAwait(false);
+            await VerifyAtBrokersAsync(session, login).ConfigureAwait(false);
             await LoginStore.OfUser.SaveAsync(login).ConfigureAwait(false);
             if (login.RefreshToken is null)
             {
@@ -46,7 +46,7 @@ internal static class LoginCommands
             var account = claims?["preferred_username"] ?? claims?["email"] ?? claims?["sub"];
             var addresses = string.Join(", ", login.Brokers.Concat(login.Services.Select(service => service.AbsoluteUri)));
             var asAccount = account is null ? "" : $" as {account}";
-            session.Output.Done(
+            session.Output.WriteResult(
                 SafeText.Line($"Logged in{asAccount} for {addresses}"), ("account", account), ("server", $"{login}"));
         }
         catch (OidcException e)
@@ -56,11 +56,11 @@ internal static class LoginCommands
     }
 
     /// <summary>A saved login that the brokers reject would make each later command fail.</summary>
-    private static async Task VerifyAsync(Session session, SavedLogin login)
+    private static async Task VerifyAtBrokersAsync(Session session, SavedLogin login)
     {
         var options = session.Settings.Client;
         var failure = "";
-        foreach (var broker in login.Brokers.Select(LoginOptions.AddressOf))
+        foreach (var broker in login.Brokers.Select(LoginOptions.ParseBrokerAddress))
         {
             try
             {
@@ -107,7 +107,7 @@ internal static class LoginCommands
             try
             {
                 await login.CreateClient().RevokeAsync(login.RefreshToken).ConfigureAwait(false);
-                session.Output.Done($"Logged out of {login}.", ("server", $"{login}"));
+                session.Output.WriteResult($"Logged out of {login}.", ("server", $"{login}"));
             }
             catch (OidcException e)
             {

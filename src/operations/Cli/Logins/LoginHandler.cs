@@ -8,7 +8,7 @@ internal sealed class LoginHandler(LoginStore logins, HttpMessageHandler inner) 
     {
         if (request.Headers.Authorization is null && logins.Find(request.RequestUri!) is { } login)
         {
-            request.Headers.Authorization = new("Bearer", await logins.TokenAsync(login).ConfigureAwait(false));
+            request.Headers.Authorization = new("Bearer", await logins.GetTokenAsync(login).ConfigureAwait(false));
         }
 
         return await base.SendAsync(request, cancellationToken).ConfigureAwait(false);

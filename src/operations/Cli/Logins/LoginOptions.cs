@@ -14,10 +14,10 @@ internal sealed class LoginOptions
     private const string TokenKey = "oidc.token.type";
 
     private readonly ServiceOptions _services = new();
-    private readonly Option<string?> _issuer = Create("--issuer", "URL", "the identity provider", IssuerKey);
-    private readonly Option<string?> _clientId = Create("--client-id", "ID", "the command line's client there", ClientIdKey);
-    private readonly Option<string?> _scopes = Create("--scopes", "LIST", "in place of openid,profile,email,offline_access", ScopesKey);
-    private readonly Option<string?> _token = Create("--token-type", "access|id", "id sends the ID token instead of the access token", TokenKey);
+    private readonly Option<string?> _issuer = CreateOption("--issuer", "URL", "the identity provider", IssuerKey);
+    private readonly Option<string?> _clientId = CreateOption("--client-id", "ID", "the command line's client there", ClientIdKey);
+    private readonly Option<string?> _scopes = CreateOption("--scopes", "LIST", "in place of openid,profile,email,offline_access", ScopesKey);
+    private readonly Option<string?> _token = CreateOption("--token-type", "access|id", "id sends the ID token instead of the access token", TokenKey);
 
     public static IEnumerable<string> Keys => [IssuerKey, ClientIdKey, SecretKey, ScopesKey, TokenKey];
 
@@ -28,9 +28,9 @@ internal sealed class LoginOptions
     public SavedLogin Read(Session session, SavedLogin? last)
     {
         var settings = session.Settings;
-        var issuer = FindOptionOrSetting(_issuer, IssuerKey) ?? last?.Issuer ?? throw Missing(_issuer, IssuerKey);
+        var issuer = FindOptionOrSetting(_issuer, IssuerKey) ?? last?.Issuer ?? throw CreateMissingOptionError(_issuer, IssuerKey);
         var lastAtIssuer = last?.Issuer == issuer ? last : null;
-        var clientId = FindOptionOrSetting(_clientId, ClientIdKey) ?? lastAtIssuer?.ClientId ?? throw Missing(_clientId, ClientIdKey);
+        var clientId = FindOptionOrSetting(_clientId, ClientIdKey) ?? lastAtIssuer?.ClientId ?? throw CreateMissingOptionError(_clientId, ClientIdKey);
         var brokers = lastAtIssuer?.Brokers ?? SavedLogin.BrokersIn(session.Server);
         var impliesTls = settings.ImpliesTls(brokers);
         var hasTls = settings.Find("security.protocol")?.ToUpperInvariant() switch
@@ -50,13 +50,13 @@ internal sealed class LoginOptions
         var savedSecret = lastAtIssuer?.ClientId == clientId ? lastAtIssuer.ClientSecret : null;
         var secret = settings.Find(SecretKey) ?? savedSecret;
         var scopes = FindOptionOrSetting(_scopes, ScopesKey)?.Replace(',', ' ') ?? lastAtIssuer?.Scopes;
-        Uri[] services = [.. ServicesOf(session).Union(lastAtIssuer?.Services ?? [])];
+        Uri[] services = [.. ReadServiceUrls(session).Union(lastAtIssuer?.Services ?? [])];
         return new SavedLogin(brokers, hasTls, services, issuer, clientId, secret, scopes, usesIdToken);
 
         string? FindOptionOrSetting(Option<string?> option, string key) => session.Get(option) ?? settings.Find(key);
     }
 
-    public static Uri AddressOf(string broker)
+    public static Uri ParseBrokerAddress(string broker)
     {
         if (!Uri.TryCreate($"kafka://{broker}", UriKind.Absolute, out var address) || address is not { Port: > 0, PathAndQuery: "/", UserInfo: "" })
         {
@@ -66,18 +66,18 @@ internal sealed class LoginOptions
         return address;
     }
 
-    private static Option<string?> Create(string name, string helpName, string description, string key) =>
+    private static Option<string?> CreateOption(string name, string helpName, string description, string key) =>
         new(name) { HelpName = helpName, Description = $"{description}  (or {key} in the file of --config)" };
 
-    private static CommandException Missing(Option option, string key) =>
+    private static CommandException CreateMissingOptionError(Option option, string key) =>
         new($"The first login needs {option.Name} {option.HelpName}, or {key} in the file of --config.");
 
-    private IEnumerable<Uri> ServicesOf(Session session)
+    private IEnumerable<Uri> ReadServiceUrls(Session session)
     {
         using var connections = _services.Open(session);
         foreach (var (service, key) in new[] { (Service.Registry, "schema.registry"), (Service.Connect, "connect"), (Service.Sql, "ksql") })
         {
-            var urls = connections.Named(service) ?? session.Settings.Find($"{key}.url");
+            var urls = connections.FindConfiguredUrl(service) ?? session.Settings.Find($"{key}.url");
             urls ??= connections.IsKnown(service) ? service.Address : "";
             foreach (var url in urls.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
             {

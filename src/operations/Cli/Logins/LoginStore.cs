@@ -11,28 +11,28 @@ internal sealed class LoginStore(string path, TimeProvider time)
 
     public static LoginStore OfUser { get; } = new(Path.Combine(UserFiles.DataFolder, "logins.json"), TimeProvider.System);
 
-    private JsonSerializerOptions Format => field ??=
+    private JsonSerializerOptions JsonOptions => field ??=
         new(JsonSerializerDefaults.Web) { WriteIndented = true, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true };
 
-    public SavedLogin? Find(string server) => Read().Find(login => login.IsFor(server));
+    public SavedLogin? Find(string server) => ReadLogins().Find(login => login.IsFor(server));
 
-    public SavedLogin? Find(Uri request) => Read().FindLast(login => login.IsFor(request));
+    public SavedLogin? Find(Uri request) => ReadLogins().FindLast(login => login.IsFor(request));
 
     /// <summary>Saves a login in place of the earlier ones for its brokers.</summary>
     public Task SaveAsync(SavedLogin login) =>
-        LockedAsync(() => WriteAsync(Read().Where(other => !other.Brokers.Intersect(login.Brokers).Any()).Append(login)));
+        RunUnderFileLockAsync(() => WriteLoginsAsync(ReadLogins().Where(other => !other.Brokers.Intersect(login.Brokers).Any()).Append(login)));
 
     /// <returns>The removed logins, with their newest tokens.</returns>
     public async Task<List<SavedLogin>> RemoveAsync(Predicate<SavedLogin> isChosen)
     {
-        var removed = Read().FindAll(isChosen);
+        var removed = ReadLogins().FindAll(isChosen);
         if (removed.Count > 0)
         {
-            await LockedAsync(() =>
+            await RunUnderFileLockAsync(() =>
             {
-                var all = Read();
+                var all = ReadLogins();
                 removed = all.FindAll(isChosen);
-                return WriteAsync(all.Except(removed));
+                return WriteLoginsAsync(all.Except(removed));
             }).ConfigureAwait(false);
         }
 
@@ -40,22 +40,22 @@ internal sealed class LoginStore(string path, TimeProvider time)
     }
 
     /// <summary>The login's token, which is renewed first if that is due.</summary>
-    public async Task<string> TokenAsync(SavedLogin login)
+    public async Task<string> GetTokenAsync(SavedLogin login)
     {
-        if (time.GetUtcNow() >= Current(login).RenewAt)
+        if (time.GetUtcNow() >= ReloadLogin(login).RenewAt)
         {
-            await LockedAsync(() => RenewAsync(Current(login))).ConfigureAwait(false);
+            await RunUnderFileLockAsync(() => RenewTokenAsync(ReloadLogin(login))).ConfigureAwait(false);
         }
 
-        return Current(login).Token;
+        return ReloadLogin(login).Token;
     }
 
-    private static CommandException Ended(SavedLogin login, string reason) =>
+    private static CommandException CreateLoginEndedError(SavedLogin login, string reason) =>
         new($"The login has ended. {reason} Log in again: milena login --server {login}", ExitCodes.Unreachable);
 
-    private SavedLogin Current(SavedLogin login) => Read().Find(other => other.Id == login.Id) ?? throw Ended(login, "It was removed or replaced.");
+    private SavedLogin ReloadLogin(SavedLogin login) => ReadLogins().Find(other => other.Id == login.Id) ?? throw CreateLoginEndedError(login, "It was removed or replaced.");
 
-    private async Task RenewAsync(SavedLogin login)
+    private async Task RenewTokenAsync(SavedLogin login)
     {
         var now = time.GetUtcNow();
         // Another command may have renewed it while this one waited for the lock.
@@ -68,7 +68,7 @@ internal sealed class LoginStore(string path, TimeProvider time)
         SavedLogin renewed;
         try
         {
-            var refreshToken = login.RefreshToken ?? throw Ended(login, "The identity provider gave no refresh token.");
+            var refreshToken = login.RefreshToken ?? throw CreateLoginEndedError(login, "The identity provider gave no refresh token.");
             renewed = login.With(await login.CreateClient().RefreshAsync(refreshToken).ConfigureAwait(false), now);
         }
         catch (OidcException e) when (e.Error is null && time.GetUtcNow() < login.ExpiresAt)
@@ -82,19 +82,19 @@ internal sealed class LoginStore(string path, TimeProvider time)
         }
         catch (OidcException e)
         {
-            throw Ended(login, e.Message);
+            throw CreateLoginEndedError(login, e.Message);
         }
 
-        await WriteAsync(Read().Select(other => other.Id == login.Id ? renewed : other)).ConfigureAwait(false);
+        await WriteLoginsAsync(ReadLogins().Select(other => other.Id == login.Id ? renewed : other)).ConfigureAwait(false);
     }
 
-    private List<SavedLogin> Read() => File.Exists(path) ? UserFiles.Read(path, Parse) : [];
+    private List<SavedLogin> ReadLogins() => File.Exists(path) ? UserFiles.Read(path, ParseLogins) : [];
 
-    private List<SavedLogin> Parse(byte[] json)
+    private List<SavedLogin> ParseLogins(byte[] json)
     {
         try
         {
-            if (JsonSerializer.Deserialize<List<SavedLogin>>(json, Format) is not { } all || all.Contains(null!))
+            if (JsonSerializer.Deserialize<List<SavedLogin>>(json, JsonOptions) is not { } all || all.Contains(null!))
             {
                 throw new JsonException();
             }
@@ -107,15 +107,15 @@ internal sealed class LoginStore(string path, TimeProvider time)
         }
     }
 
-    private Task WriteAsync(IEnumerable<SavedLogin> logins) => SecretFile.WriteAsync(path, JsonSerializer.Serialize(logins, Format));
+    private Task WriteLoginsAsync(IEnumerable<SavedLogin> logins) => SecretFile.WriteAsync(path, JsonSerializer.Serialize(logins, JsonOptions));
 
     /// <summary>Commands take turns, because a provider may end the login when a refresh token is used twice.</summary>
-    private async Task LockedAsync(Func<Task> change)
+    private async Task RunUnderFileLockAsync(Func<Task> change)
     {
         try
         {
             Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-            await using var fileLock = await LockAsync().ConfigureAwait(false);
+            await using var fileLock = await AcquireFileLockAsync().ConfigureAwait(false);
             await change().ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -124,7 +124,7 @@ internal sealed class LoginStore(string path, TimeProvider time)
         }
     }
 
-    private async Task<FileStream> LockAsync()
+    private async Task<FileStream> AcquireFileLockAsync()
     {
         var file = $"{path}.lock";
         for (var waited = TimeSpan.Zero; ; waited += LockRetry)

@@ -10,15 +10,15 @@ internal static class MirrorCommands
 {
     public static Command Create() => new("mirror")
     {
-        Start(), MirrorReports.List(), MirrorReports.Status(), MirrorReports.Drill(), Switch(), Back(), Pause(), Resume(), Change(), Stop(),
+        CreateStartCommand(), MirrorReports.CreateListCommand(), MirrorReports.CreateStatusCommand(), MirrorReports.CreateDrillCommand(), CreateSwitchCommand(), CreateFailbackCommand(), CreatePauseCommand(), CreateResumeCommand(), CreateChangeCommand(), CreateStopCommand(),
     };
 
-    public static IEnumerable<string> Names(System.CommandLine.Completions.CompletionContext context) => ClusterNames.Ask(
+    public static IEnumerable<string> CompleteMirrorNames(System.CommandLine.Completions.CompletionContext context) => ClusterNames.QueryNames(
         context,
         async (session, cancellation) =>
             (await session.Admin.DescribeMirrorsAsync(cancellation: cancellation).ConfigureAwait(false)).Select(mirror => mirror.Name));
 
-    private static ClusterCommand Start()
+    private static ClusterCommand CreateStartCommand()
     {
         var name = new Argument<string>("NAME");
         var options = new MirrorOptions();
@@ -37,16 +37,16 @@ internal static class MirrorCommands
             var unmatched = new MirrorSettings(settings).PatternsWithout(topics).ToList();
             if (unmatched.Count > 0)
             {
-                Warn(session, [$"No topic of the source is taken by: {Listed(unmatched)}"]);
+                PrintWarnings(session, [$"No topic of the source is taken by: {FormatTopics(unmatched)}"]);
             }
 
-            Warn(session, options.Warnings(session, settings));
+            PrintWarnings(session, options.FindWarnings(session, settings));
             if (!settings.ContainsKey("groups"))
             {
-                Warn(session, ["Without --groups no offsets are copied, so consumers that move lose their place."]);
+                PrintWarnings(session, ["Without --groups no offsets are copied, so consumers that move lose their place."]);
             }
 
-            session.Output.Done(
+            session.Output.WriteResult(
                 DescribeStart(mirror, topics, isDryRun), ("mirror", mirror), ("topics", topics), ("dry run", isDryRun));
         }, """
             Its topics are read-only here until their cutover.
@@ -61,7 +61,7 @@ internal static class MirrorCommands
 
     private static string DescribeStart(string mirror, IReadOnlyList<string> topics, bool isDryRun)
     {
-        var matches = topics.Count == 0 ? "No topic of the source matches yet" : $"It takes {Listed(topics, all: isDryRun)}";
+        var matches = topics.Count == 0 ? "No topic of the source matches yet" : $"It takes {FormatTopics(topics, all: isDryRun)}";
         if (isDryRun)
         {
             return $"The mirror '{mirror}' can be started. {matches}.";
@@ -70,9 +70,9 @@ internal static class MirrorCommands
         return $"Started the mirror '{mirror}'. {matches}. To see how far it is: milena mirror status {mirror}";
     }
 
-    private static ClusterCommand Change()
+    private static ClusterCommand CreateChangeCommand()
     {
-        var name = Name();
+        var name = CreateNameArgument();
         var options = new MirrorOptions();
         var dryRun = Options.DryRun();
         var unset = new Option<string[]>("--unset")
@@ -96,9 +96,9 @@ internal static class MirrorCommands
             }
 
             await session.Admin.ChangeMirrorAsync(session.Get(name), changes, session.Get(dryRun)).ConfigureAwait(false);
-            Warn(session, options.Warnings(session, settings));
+            PrintWarnings(session, options.FindWarnings(session, settings));
             var verb = session.Get(dryRun) ? "Would change" : "Changed";
-            session.Output.Done(
+            session.Output.WriteResult(
                 $"{verb} these settings of the mirror '{session.Get(name)}': {string.Join(", ", changes.Keys)}.",
                 ("mirror", session.Get(name)), ("settings", changes.Keys), ("dry run", session.Get(dryRun)));
         }, """
@@ -109,20 +109,20 @@ internal static class MirrorCommands
         return command;
     }
 
-    private static ClusterCommand Switch()
+    private static ClusterCommand CreateSwitchCommand()
     {
-        var name = Name();
-        var topics = Topics();
-        var all = All("all topics that follow");
+        var name = CreateNameArgument();
+        var topics = CreateTopicsArgument();
+        var all = CreateAllOption("all topics that follow");
         var dryRun = Options.DryRun();
         var now = new Option<bool>("--now") { Description = "the source is gone: cut over with the records that are here" };
-        var wait = Wait();
+        var wait = CreateWaitOption();
         return new ClusterCommand("switch", "cut over: make mirrored topics writable in this cluster", async session =>
         {
             var admin = session.Admin;
             var mirror = session.Get(name);
-            var timeout = TimeoutOf(session.Get(wait)!);
-            var (names, described) = await ChooseAsync(session, mirror, topics, all, topic => topic.State <= MirrorState.Switched)
+            var timeout = ParseTimeout(session.Get(wait)!);
+            var (names, described) = await SelectTopicsAsync(session, mirror, topics, all, topic => topic.State <= MirrorState.Switched)
                 .ConfigureAwait(false);
             await admin.BeginMirrorSwitchAsync(mirror, names, session.Get(now), timeout, validateOnly: true).ConfigureAwait(false);
             var forcedTopics = described.Topics.Where(topic => session.Get(now) && topic.State < MirrorState.Switched && names.Contains(topic.Name))
@@ -130,10 +130,10 @@ internal static class MirrorCommands
             if (forcedTopics.Count > 0)
             {
                 var (gaps, warning) = await MirrorDrill.FindGapsAsync(session.Client, mirror, forcedTopics).ConfigureAwait(false);
-                MirrorReports.Write(session, gaps);
+                MirrorReports.PrintGaps(session, gaps);
                 if (warning is not null)
                 {
-                    Warn(session, [warning]);
+                    PrintWarnings(session, [warning]);
                 }
             }
 
@@ -149,7 +149,7 @@ internal static class MirrorCommands
                     hint = $" To see what consumers would lose or repeat: milena mirror drill {mirror}";
                 }
 
-                session.Output.Done($"Would cut over {Listed(names, all: true)}.{hint}", ("topics", names), ("dry run", true));
+                session.Output.WriteResult($"Would cut over {FormatTopics(names, all: true)}.{hint}", ("topics", names), ("dry run", true));
                 return;
             }
 
@@ -157,14 +157,14 @@ internal static class MirrorCommands
             {
                 foreach (var topic in await admin.SwitchMirrorAsync(mirror, names, session.Get(now), timeout, session.Stopped).ConfigureAwait(false))
                 {
-                    session.Output.Done(
+                    session.Output.WriteResult(
                         $"The topic '{topic.Name}' takes writes here. {topic.Note}".TrimEnd(),
                         ("topic", topic.Name), ("offsets", topic.SwitchOffsets), ("note", topic.Note));
                 }
 
                 if (forcedTopics.Count > 0)
                 {
-                    Warn(session, MirrorDrill.NextStepsOf(described));
+                    PrintWarnings(session, MirrorDrill.NextStepsOf(described));
                 }
             }
             catch (MirrorRejectedException e)
@@ -183,21 +183,21 @@ internal static class MirrorCommands
             """) { name, topics, all, now, wait, dryRun };
     }
 
-    private static ClusterCommand Back()
+    private static ClusterCommand CreateFailbackCommand()
     {
-        var name = Name();
-        var topics = Topics();
-        var all = All("all topics that are cut over");
+        var name = CreateNameArgument();
+        var topics = CreateTopicsArgument();
+        var all = CreateAllOption("all topics that are cut over");
         var dryRun = Options.DryRun();
         var finish = new Option<bool>("--finish") { Description = "also shut writers out here, and follow the source again once it has all" };
-        var wait = Wait();
+        var wait = CreateWaitOption();
         return new ClusterCommand("back", "fail back: send the new records of cut-over topics to the source", async session =>
         {
             var mirror = session.Get(name);
             var finishes = session.Get(finish);
             var isDryRun = session.Get(dryRun);
-            var timeout = TimeoutOf(session.Get(wait)!);
-            var (names, described) = await ChooseAsync(session, mirror, topics, all, topic => CanFailBack(topic, finishes))
+            var timeout = ParseTimeout(session.Get(wait)!);
+            var (names, described) = await SelectTopicsAsync(session, mirror, topics, all, topic => CanFailBack(topic, finishes))
                 .ConfigureAwait(false);
             WarnIfPaused(session, mirror, described, names);
             string[] notes = [];
@@ -226,7 +226,7 @@ internal static class MirrorCommands
                     ExitCodes.Failure);
             }
 
-            session.Output.Done(
+            session.Output.WriteResult(
                 DescribeFailback(mirror, names, notes, finishes, isDryRun),
                 ("topics", names), ("notes", notes), ("dry run", isDryRun));
         }, """
@@ -244,13 +244,13 @@ internal static class MirrorCommands
     {
         if (description.IsPaused)
         {
-            Warn(session, [$"No records flow while the mirror is paused: milena mirror resume {mirror}"]);
+            PrintWarnings(session, [$"No records flow while the mirror is paused: milena mirror resume {mirror}"]);
         }
 
         var paused = description.Topics.Where(topic => topic.IsPaused && topics.Contains(topic.Name)).Select(topic => topic.Name).ToList();
         if (paused.Count > 0)
         {
-            Warn(session, [$"No records of paused topics flow: milena mirror resume {mirror} {string.Join(' ', paused)}"]);
+            PrintWarnings(session, [$"No records of paused topics flow: milena mirror resume {mirror} {string.Join(' ', paused)}"]);
         }
     }
 
@@ -259,43 +259,43 @@ internal static class MirrorCommands
         if (isDryRun)
         {
             var finishClause = finishes ? ", and shut writers out here" : "";
-            return $"Would send the new records of {Listed(topics, all: true)} to the source{finishClause}. "
+            return $"Would send the new records of {FormatTopics(topics, all: true)} to the source{finishClause}. "
                 + "Whether the source can take them is not checked.";
         }
 
         if (finishes)
         {
-            return string.Join(' ', [$"The source has all records of {Listed(topics)}. Write there; this cluster follows.", .. notes]);
+            return string.Join(' ', [$"The source has all records of {FormatTopics(topics)}. Write there; this cluster follows.", .. notes]);
         }
 
-        return $"The mirror will send the new records of {Listed(topics)} to the source. To see whether they arrive: milena mirror status {mirror}";
+        return $"The mirror will send the new records of {FormatTopics(topics)} to the source. To see whether they arrive: milena mirror status {mirror}";
     }
 
-    private static ClusterCommand Pause()
+    private static ClusterCommand CreatePauseCommand()
     {
-        var name = Name();
-        var topics = Topics();
+        var name = CreateNameArgument();
+        var topics = CreateTopicsArgument();
         return new ClusterCommand("pause", "stop copying for a while: everything, or some topics", async session =>
         {
-            await session.Admin.PauseMirrorAsync(session.Get(name), Named(session, topics)).ConfigureAwait(false);
-            Done(session, "Paused", session.Get(name), Named(session, topics));
+            await session.Admin.PauseMirrorAsync(session.Get(name), ReadTopicNames(session, topics)).ConfigureAwait(false);
+            ReportPauseChange(session, "Paused", session.Get(name), ReadTopicNames(session, topics));
         }, "Records that the source deletes meanwhile never arrive.") { name, topics };
     }
 
-    private static ClusterCommand Resume()
+    private static ClusterCommand CreateResumeCommand()
     {
-        var name = Name();
-        var topics = Topics();
+        var name = CreateNameArgument();
+        var topics = CreateTopicsArgument();
         return new ClusterCommand("resume", "end a pause, or mirror a deleted topic again", async session =>
         {
-            await session.Admin.ResumeMirrorAsync(session.Get(name), Named(session, topics)).ConfigureAwait(false);
-            Done(session, "Resumed", session.Get(name), Named(session, topics));
+            await session.Admin.ResumeMirrorAsync(session.Get(name), ReadTopicNames(session, topics)).ConfigureAwait(false);
+            ReportPauseChange(session, "Resumed", session.Get(name), ReadTopicNames(session, topics));
         }, "Topics that were paused by name are resumed by name.") { name, topics };
     }
 
-    private static ClusterCommand Stop()
+    private static ClusterCommand CreateStopCommand()
     {
-        var name = Name();
+        var name = CreateNameArgument();
         var dryRun = Options.DryRun();
         var yes = Options.Yes();
         var delete = new Option<bool>("--delete-topics") { Description = "delete the topics here that are not cut over" };
@@ -307,12 +307,12 @@ internal static class MirrorCommands
             var statuses = await session.Admin.MirrorStatusAsync(mirror).ConfigureAwait(false);
             var divergedTopics = statuses[0].Topics
                 .Where(topic => topic is { State: MirrorState.Switched, Health: MirrorHealth.Failing }).ToList();
-            Warn(session, divergedTopics.Select(topic => $"{topic.Name}: {topic.Problem}"));
+            PrintWarnings(session, divergedTopics.Select(topic => $"{topic.Name}: {topic.Problem}"));
             if (!session.Get(dryRun))
             {
                 if (deleted.Count > 0)
                 {
-                    session.Confirm(yes, $"This deletes {Listed(deleted)} from this cluster.");
+                    session.Confirm(yes, $"This deletes {FormatTopics(deleted)} from this cluster.");
                 }
                 else if (divergedTopics.Count > 0)
                 {
@@ -322,7 +322,7 @@ internal static class MirrorCommands
                 deleted = await session.Admin.StopMirrorAsync(mirror, deleteTopics: deleted.Count > 0).ConfigureAwait(false);
             }
 
-            session.Output.Done(
+            session.Output.WriteResult(
                 DescribeStop(mirror, deleted, session.Get(dryRun)),
                 ("mirror", mirror), ("deleted", deleted), ("dry run", session.Get(dryRun)));
         }, """
@@ -340,14 +340,14 @@ internal static class MirrorCommands
         }
 
         var deleteVerb = isDryRun ? "delete" : "deleted";
-        return $"{stopVerb} the mirror '{mirror}', and {deleteVerb} {Listed(deletedTopics, all: isDryRun)}.";
+        return $"{stopVerb} the mirror '{mirror}', and {deleteVerb} {FormatTopics(deletedTopics, all: isDryRun)}.";
     }
 
     /// <returns>The names that the user means, and the mirror.</returns>
-    private static async Task<(IReadOnlyList<string> Names, MirrorDescription Mirror)> ChooseAsync(
+    private static async Task<(IReadOnlyList<string> Names, MirrorDescription Mirror)> SelectTopicsAsync(
         Session session, string mirror, Argument<string[]> topics, Option<bool> all, Func<MirrorTopic, bool> isEligible)
     {
-        var namedTopics = Named(session, topics);
+        var namedTopics = ReadTopicNames(session, topics);
         if (session.Get(all) == (namedTopics.Length > 0))
         {
             throw new CommandException("Name topics, or give --all.");
@@ -359,7 +359,7 @@ internal static class MirrorCommands
             .Select(note => note.Subject).Except(described.Topics.Select(topic => topic.Name)).ToList();
         if (session.Get(all) && notMirrored.Count > 0)
         {
-            Warn(session, [$"Left out, since not mirrored: {Listed(notMirrored)}."]);
+            PrintWarnings(session, [$"Left out, since not mirrored: {FormatTopics(notMirrored)}."]);
         }
 
         if (namedTopics.Length > 0)
@@ -376,10 +376,10 @@ internal static class MirrorCommands
     }
 
     /// <summary>No topic has a comma in its name, and --topics has taught users to put commas in between.</summary>
-    private static string[] Named(Session session, Argument<string[]> topics) =>
+    private static string[] ReadTopicNames(Session session, Argument<string[]> topics) =>
         [.. session.Get(topics).SelectMany(names => names.Split(',', StringSplitOptions.TrimEntries)).Distinct()];
 
-    private static void Warn(Session session, IEnumerable<string> warnings)
+    private static void PrintWarnings(Session session, IEnumerable<string> warnings)
     {
         foreach (var warning in warnings)
         {
@@ -387,13 +387,13 @@ internal static class MirrorCommands
         }
     }
 
-    private static void Done(Session session, string verb, string mirror, string[] topics)
+    private static void ReportPauseChange(Session session, string verb, string mirror, string[] topics)
     {
-        var scope = topics.Length > 0 ? $"{Listed(topics)} of " : "";
-        session.Output.Done($"{verb} {scope}the mirror '{mirror}'.", ("mirror", mirror), ("topics", topics));
+        var scope = topics.Length > 0 ? $"{FormatTopics(topics)} of " : "";
+        session.Output.WriteResult($"{verb} {scope}the mirror '{mirror}'.", ("mirror", mirror), ("topics", topics));
     }
 
-    private static string Listed(IReadOnlyList<string> topics, bool all = false)
+    private static string FormatTopics(IReadOnlyList<string> topics, bool all = false)
     {
         const int MaxShown = 10;
         if (all || topics.Count <= MaxShown)
@@ -404,14 +404,14 @@ internal static class MirrorCommands
         return $"{string.Join(", ", topics.Take(MaxShown))} and {topics.Count - MaxShown} more";
     }
 
-    private static Option<string> Wait() => new("--wait")
+    private static Option<string> CreateWaitOption() => new("--wait")
     {
         HelpName = "TIME",
         Description = "how long to wait for the last records and open transactions  (default: 60s)",
         DefaultValueFactory = _ => "60s",
     };
 
-    private static TimeSpan TimeoutOf(string text)
+    private static TimeSpan ParseTimeout(string text)
     {
         var now = DateTimeOffset.UtcNow;
         // TimeText reads a duration as the time that long ago.
@@ -423,10 +423,10 @@ internal static class MirrorCommands
         return now - ago;
     }
 
-    private static Argument<string> Name() => new Argument<string>("NAME").Completing(Names);
+    private static Argument<string> CreateNameArgument() => new Argument<string>("NAME").Completing(CompleteMirrorNames);
 
-    private static Argument<string[]> Topics() =>
+    private static Argument<string[]> CreateTopicsArgument() =>
         new Argument<string[]>("TOPIC") { Arity = ArgumentArity.ZeroOrMore }.Completing(ClusterNames.Topics);
 
-    private static Option<bool> All(string description) => new("--all") { Description = description };
+    private static Option<bool> CreateAllOption(string description) => new("--all") { Description = description };
 }

@@ -7,33 +7,33 @@ namespace Milena.Cli.Mirrors;
 /// <summary>The options by which <c>mirror start</c> and <c>mirror change</c> give a mirror its settings.</summary>
 internal sealed partial class MirrorOptions
 {
-    private static readonly string[] Patterns = ["topics", "topics.exclude", "groups", "groups.exclude"];
+    private static readonly string[] PatternKeys = ["topics", "topics.exclude", "groups", "groups.exclude"];
 
-    private readonly Dictionary<string, Option<string?>> _named = new()
+    private readonly Dictionary<string, Option<string?>> _optionsByKey = new()
     {
-        ["bootstrap.servers"] = Text("--from", "HOST:PORT,...", "brokers of the source, as the nodes of this cluster reach them"),
-        ["topics"] = Text("--topics", "PATTERNS", "the topics to copy: regular expressions for whole names, with commas in between; '*' for all"),
-        ["topics.exclude"] = Text("--exclude-topics", "PATTERNS", "topics to leave out"),
-        ["groups"] = Text("--groups", "PATTERNS", "the groups whose offsets are copied  (default: none)"),
-        ["groups.exclude"] = Text("--exclude-groups", "PATTERNS", "groups to leave out"),
-        ["schemas.url"] = Text("--schemas", "URL", "copy the schemas of this registry"),
-        ["connect.url"] = Text("--connectors", "URL", "copy the connectors of this worker"),
-        ["sql.service.id"] = Text("--sql", "SERVICE_ID", "copy the statements of the ksqlDB servers with this id, such as default_"),
-        ["max.bytes.per.second"] = Text("--max-rate", "BYTES", "the maximum bytes of records per second, for the whole mirror"),
+        ["bootstrap.servers"] = CreateTextOption("--from", "HOST:PORT,...", "brokers of the source, as the nodes of this cluster reach them"),
+        ["topics"] = CreateTextOption("--topics", "PATTERNS", "the topics to copy: regular expressions for whole names, with commas in between; '*' for all"),
+        ["topics.exclude"] = CreateTextOption("--exclude-topics", "PATTERNS", "topics to leave out"),
+        ["groups"] = CreateTextOption("--groups", "PATTERNS", "the groups whose offsets are copied  (default: none)"),
+        ["groups.exclude"] = CreateTextOption("--exclude-groups", "PATTERNS", "groups to leave out"),
+        ["schemas.url"] = CreateTextOption("--schemas", "URL", "copy the schemas of this registry"),
+        ["connect.url"] = CreateTextOption("--connectors", "URL", "copy the connectors of this worker"),
+        ["sql.service.id"] = CreateTextOption("--sql", "SERVICE_ID", "copy the statements of the ksqlDB servers with this id, such as default_"),
+        ["max.bytes.per.second"] = CreateTextOption("--max-rate", "BYTES", "the maximum bytes of records per second, for the whole mirror"),
     };
 
     private readonly Option<bool> _access = new("--access") { Description = "copy ACLs, quotas and users" };
 
     private readonly Option<string?> _file =
-        Text("--source-config", "FILE", "how to authenticate at the source: settings of a Kafka client, in a .properties file");
+        CreateTextOption("--source-config", "FILE", "how to authenticate at the source: settings of a Kafka client, in a .properties file");
 
     private readonly Option<string[]> _set = Options.Set("any other setting of the mirror; may be repeated");
 
-    public IEnumerable<Option> All => [.. _named.Values, _access, _file, _set];
+    public IEnumerable<Option> All => [.. _optionsByKey.Values, _access, _file, _set];
 
     private KnownKeys Known => field ??= new(
     [
-        .. _named.Keys, "access", "switch.quiet.ms", "groups.wait.ms", "groups.readers", "groups.writers", "client.id", "connect.own.url",
+        .. _optionsByKey.Keys, "access", "switch.quiet.ms", "groups.wait.ms", "groups.readers", "groups.writers", "client.id", "connect.own.url",
         .. ClientKeys.Security,
     ])
     {
@@ -50,12 +50,12 @@ internal sealed partial class MirrorOptions
             settings[name] = File.Exists(path) ? Path.GetFullPath(path) : path;
         }
 
-        foreach (var (name, value) in Options.Assignments(session.Get(_set)!))
+        foreach (var (name, value) in Options.ParseAssignments(session.Get(_set)!))
         {
             settings[name] = value;
         }
 
-        foreach (var (name, option) in _named.Where(pair => session.Has(pair.Value)))
+        foreach (var (name, option) in _optionsByKey.Where(pair => session.Has(pair.Value)))
         {
             settings[name] = session.Get(option)!;
         }
@@ -69,9 +69,9 @@ internal sealed partial class MirrorOptions
     }
 
     /// <summary>Warnings about settings that are accepted, but probably do not do what the user means.</summary>
-    public IEnumerable<string> Warnings(Session session, Dictionary<string, string> settings)
+    public IEnumerable<string> FindWarnings(Session session, Dictionary<string, string> settings)
     {
-        var wildcardWarnings = Patterns
+        var wildcardWarnings = PatternKeys
             .SelectMany(name => settings.GetValueOrDefault(name, "").Split(',', StringSplitOptions.TrimEntries))
             .Where(pattern => ShellWildcard().IsMatch(pattern))
             .Select(DescribeWildcardMistake);
@@ -79,7 +79,7 @@ internal sealed partial class MirrorOptions
         // The source's file may be shared with other clients, so their settings are no mistake in it.
         var keysToCheck = settings.Keys
             .Where(name => !Known.WithoutEffect!.Has(name))
-            .Union(Options.Assignments(session.Get(_set)!).Keys);
+            .Union(Options.ParseAssignments(session.Get(_set)!).Keys);
         return [.. wildcardWarnings, .. Known.Check(keysToCheck)];
     }
 
@@ -89,5 +89,5 @@ internal sealed partial class MirrorOptions
     [GeneratedRegex(@"(?<=(?<!\\)[\w-]|\\\.)\*")]
     private static partial Regex ShellWildcard();
 
-    private static Option<string?> Text(string name, string helpName, string description) => new(name) { HelpName = helpName, Description = description };
+    private static Option<string?> CreateTextOption(string name, string helpName, string description) => new(name) { HelpName = helpName, Description = description };
 }

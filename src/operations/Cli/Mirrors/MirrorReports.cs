@@ -9,7 +9,7 @@ namespace Milena.Cli.Mirrors;
 /// <summary>The commands that show mirrors.</summary>
 internal static class MirrorReports
 {
-    private const string None = "There are no mirrors. 'milena mirror start' makes one.";
+    private const string NoMirrorsMessage = "There are no mirrors. 'milena mirror start' makes one.";
 
     private static readonly Column<MirrorGap>[] GapColumns =
     [
@@ -23,18 +23,18 @@ internal static class MirrorReports
         new("may miss records since", gap => gap.Since),
     ];
 
-    public static ClusterCommand List() => new("list", "list the mirrors", async session => session.Output.Rows(
+    public static ClusterCommand CreateListCommand() => new("list", "list the mirrors", async session => session.Output.WriteRows(
         await session.Admin.MirrorStatusAsync().ConfigureAwait(false),
-        None,
+        NoMirrorsMessage,
         new("mirror", mirror => mirror.Name),
         new("source", mirror => mirror.Source),
         new("topics", mirror => mirror.Topics.Count),
-        new(HealthField(session), mirror => WordsOf(session, mirror.Health)),
+        new(GetHealthFieldName(session), mirror => FormatHealth(session, mirror.Health)),
         new("summary", mirror => mirror.Summary)));
 
-    public static ClusterCommand Status()
+    public static ClusterCommand CreateStatusCommand()
     {
-        var name = new Argument<string?>("NAME") { Arity = ArgumentArity.ZeroOrOne }.Completing(MirrorCommands.Names);
+        var name = new Argument<string?>("NAME") { Arity = ArgumentArity.ZeroOrOne }.Completing(MirrorCommands.CompleteMirrorNames);
         var partitions = new Option<bool>("--partitions") { Description = "also show each partition" };
         var settings = new Option<bool>("--settings") { Description = "also show the mirror's settings, without secrets" };
         return new ClusterCommand("status", "show each topic's lag, and what is not copied", async session =>
@@ -42,7 +42,7 @@ internal static class MirrorReports
             var mirrors = await session.Admin.MirrorStatusAsync(session.Get(name)).ConfigureAwait(false);
             if (mirrors.Count == 0)
             {
-                session.Output.Rows(mirrors, None);
+                session.Output.WriteRows(mirrors, NoMirrorsMessage);
             }
 
             foreach (var mirror in mirrors)
@@ -54,9 +54,9 @@ internal static class MirrorReports
         }, "A '-' stands for a number that is not known. Ends with 1 if a mirror's health is 'unknown' or 'failing'.") { name, partitions, settings };
     }
 
-    public static ClusterCommand Drill()
+    public static ClusterCommand CreateDrillCommand()
     {
-        var name = new Argument<string>("NAME").Completing(MirrorCommands.Names);
+        var name = new Argument<string>("NAME").Completing(MirrorCommands.CompleteMirrorNames);
         return new ClusterCommand("drill", "show what a cutover with --now would lose or repeat; changes nothing", async session =>
         {
             var drill = await MirrorDrill.RunAsync(session.Client, session.Get(name), session.Stopped).ConfigureAwait(false);
@@ -67,13 +67,13 @@ internal static class MirrorReports
                     $"No topic follows the source, so no cutover is left. See: milena mirror status {session.Get(name)}", ExitCodes.Failure);
             }
 
-            session.Output.Details(
+            session.Output.WriteDetails(
                 ("mirror", session.Get(name)),
                 ("records known to be missing", drill.Partitions.Sum(gap => gap.Missing)),
                 ("records known to repeat", drill.Positions.Sum(position => position.Repeated?.Last + 1 - position.Repeated?.First)),
                 ("partitions", new Table<MirrorGap>(drill.Partitions, GapColumns)),
-                ("positions", PositionsOf(drill)),
-                ("notes", NotesOf(drill.Notes)),
+                ("positions", CreatePositionsTable(drill)),
+                ("notes", CreateNotesTable(drill.Notes)),
                 ("unknown", new Table<string>(drill.Unknown, new Column<string>("not known", text => text))),
                 ("next steps", new Table<string>(drill.NextSteps, new Column<string>("after the cutover", text => text))));
         }, """
@@ -82,7 +82,7 @@ internal static class MirrorReports
             """) { name };
     }
 
-    public static void Write(Session session, IReadOnlyList<MirrorGap> gaps) => session.Output.Rows(gaps, "", GapColumns);
+    public static void PrintGaps(Session session, IReadOnlyList<MirrorGap> gaps) => session.Output.WriteRows(gaps, "", GapColumns);
 
     private static void PrintStatus(Session session, MirrorStatus mirror, bool withPartitions, bool withSettings)
     {
@@ -90,26 +90,26 @@ internal static class MirrorReports
         [
             ("mirror", mirror.Name),
             ("source", mirror.Source),
-            (HealthField(session), WordsOf(session, mirror.Health)),
+            (GetHealthFieldName(session), FormatHealth(session, mirror.Health)),
             ("summary", mirror.Summary),
-            ("topics", TopicsOf(session, mirror)),
+            ("topics", CreateTopicsTable(session, mirror)),
         ];
         if (withPartitions)
         {
-            fields.Add(("partitions", PartitionsOf(session, mirror)));
+            fields.Add(("partitions", CreatePartitionsTable(session, mirror)));
         }
 
-        fields.Add(("copied", RoundsOf(mirror)));
-        fields.Add(("notes", NotesOf(mirror)));
+        fields.Add(("copied", CreateRoundsTable(mirror)));
+        fields.Add(("notes", CreateNotesTable(mirror)));
         if (withSettings)
         {
-            fields.Add(("settings", SettingsOf(mirror)));
+            fields.Add(("settings", CreateSettingsTable(mirror)));
         }
 
-        session.Output.Details([.. fields]);
+        session.Output.WriteDetails([.. fields]);
     }
 
-    private static Table<DrilledPosition> PositionsOf(MirrorDrill drill) => new(
+    private static Table<DrilledPosition> CreatePositionsTable(MirrorDrill drill) => new(
         drill.Positions,
         new("kind", position => position.Kind),
         new("name", position => position.Name),
@@ -122,16 +122,16 @@ internal static class MirrorReports
         new("lost from", position => position.Lost?.First),
         new("lost to", position => position.Lost?.Last));
 
-    private static Table<MirrorTopicStatus> TopicsOf(Session session, MirrorStatus mirror) => new(
+    private static Table<MirrorTopicStatus> CreateTopicsTable(Session session, MirrorStatus mirror) => new(
         mirror.Topics,
         new("topic", topic => topic.Name),
-        new("state", topic => WordsOf(topic.State)),
-        new(HealthField(session), topic => WordsOf(session, topic.Health)),
+        new("state", topic => FormatState(topic.State)),
+        new(GetHealthFieldName(session), topic => FormatHealth(session, topic.Health)),
         new("records behind", topic => topic.RecordsBehind),
         new("seconds behind", topic => topic.TimeBehind?.TotalSeconds),
         new("note", topic => topic.Problem));
 
-    private static Table<(string Topic, int Index, MirrorPartition? Known)> PartitionsOf(Session session, MirrorStatus mirror) => new(
+    private static Table<(string Topic, int Index, MirrorPartition? Known)> CreatePartitionsTable(Session session, MirrorStatus mirror) => new(
         from topic in mirror.Description.Topics
         where topic.State < MirrorState.Switched
         let known = topic.Partitions.ToDictionary(partition => partition.Partition)
@@ -144,39 +144,39 @@ internal static class MirrorReports
         new(session.Output.TextOrJson("seconds since response", json: "seconds since answer"), entry => entry.Known?.HeardAgo?.TotalSeconds),
         new("error", entry => entry.Known is null ? "No leader reports on it." : entry.Known.Error));
 
-    private static Table<MirrorRound> RoundsOf(MirrorStatus mirror) => new(
+    private static Table<MirrorRound> CreateRoundsTable(MirrorStatus mirror) => new(
         mirror.Rounds,
         new("copied", round => round.Kind),
         new("seconds ago", round => round.Age?.TotalSeconds),
         new("error", round => round.Error));
 
-    private static Table<(string Kind, MirrorNote Note)> NotesOf(MirrorStatus mirror) => NotesOf(
+    private static Table<(string Kind, MirrorNote Note)> CreateNotesTable(MirrorStatus mirror) => CreateNotesTable(
         from round in mirror.Rounds
         from note in round.Notes
         where !mirror.Topics.Any(topic => topic.Name == note.Subject && topic.Problem == note.Text)
         select (round.Kind, note));
 
-    private static Table<(string Kind, MirrorNote Note)> NotesOf(IEnumerable<(string Kind, MirrorNote Note)> notes) => new(
+    private static Table<(string Kind, MirrorNote Note)> CreateNotesTable(IEnumerable<(string Kind, MirrorNote Note)> notes) => new(
         notes,
         new("kind", entry => entry.Kind),
         new("about", entry => entry.Note.Subject),
         new("needs action", entry => entry.Note.IsWarning),
         new("note", entry => entry.Note.Text));
 
-    private static Table<KeyValuePair<string, string?>> SettingsOf(MirrorStatus mirror) => new(
+    private static Table<KeyValuePair<string, string?>> CreateSettingsTable(MirrorStatus mirror) => new(
         mirror.Description.Settings, new("setting", pair => pair.Key), new("value", pair => pair.Value ?? "(hidden)"));
 
     /// <summary>Scripts rely on the names and values in JSON, so these differ from the words in tables.</summary>
-    private static string HealthField(Session session) => session.Output.IsJson ? "verdict" : "health";
+    private static string GetHealthFieldName(Session session) => session.Output.IsJson ? "verdict" : "health";
 
-    /// <inheritdoc cref="HealthField"/>
-    private static string WordsOf(Session session, MirrorHealth health) => health switch
+    /// <inheritdoc cref="GetHealthFieldName"/>
+    private static string FormatHealth(Session session, MirrorHealth health) => health switch
     {
         MirrorHealth.InStep => session.Output.IsJson ? "in step" : "in sync",
         _ => MirrorStatus.WordsOf(health),
     };
 
-    private static string WordsOf(MirrorState state) => state switch
+    private static string FormatState(MirrorState state) => state switch
     {
         MirrorState.CatchingUp => "catching up",
         MirrorState.HandingBack => "handing back",

@@ -11,19 +11,19 @@ namespace Milena.Cli.Partitions;
 internal static class PartitionCommands
 {
     public static Command Create() =>
-        new("partition") { Reassignments.Reassign(), Reassignments.Moves(), Reassignments.Cancel(), Elect(), Directories(), MoveWithinBroker() };
+        new("partition") { Reassignments.CreateReassignCommand(), Reassignments.CreateMovesCommand(), Reassignments.CreateCancelCommand(), CreateElectCommand(), CreateDirectoriesCommand(), CreateMoveCommand() };
 
     /// <summary>The argument for <see cref="PartitionText.FindAsync"/>.</summary>
-    internal static Argument<string[]> Some(ArgumentArity arity) =>
+    internal static Argument<string[]> CreatePartitionsArgument(ArgumentArity arity) =>
         new Argument<string[]>("TOPIC[:N,...]")
         {
             Arity = arity,
             Description = "all partitions of a topic, or some by their numbers"
         }.Completing(ClusterNames.Topics);
 
-    private static ClusterCommand Elect()
+    private static ClusterCommand CreateElectCommand()
     {
-        var selection = Some(ArgumentArity.ZeroOrMore);
+        var selection = CreatePartitionsArgument(ArgumentArity.ZeroOrMore);
         var unclean = new Option<bool>("--unclean")
         {
             Description = "take any replica that is alive where none in sync is: records that only the others have are lost"
@@ -46,7 +46,7 @@ internal static class PartitionCommands
 
             var electionType = session.Get(unclean) ? ElectionType.Unclean : ElectionType.Preferred;
             var elected = await session.Admin.ElectLeadersAsync(partitions, electionType).ConfigureAwait(false);
-            session.Output.Done(
+            session.Output.WriteResult(
                 $"{ErrorText.Count(elected.Succeeded.Count, "partition")} with the preferred leader.",
                 ("elected", elected.Succeeded.Count),
                 ("failed", elected.Errors.Count));
@@ -54,7 +54,7 @@ internal static class PartitionCommands
         }, "Without names: all partitions.") { selection, unclean, yes };
     }
 
-    private static ClusterCommand Directories()
+    private static ClusterCommand CreateDirectoriesCommand()
     {
         var brokers = new Argument<int[]>("BROKER") { Arity = ArgumentArity.ZeroOrMore }.Completing(ClusterNames.Brokers);
         return new ClusterCommand("directories", "show the log directories of brokers", async session =>
@@ -64,7 +64,7 @@ internal static class PartitionCommands
             var brokerIds = session.Get(brokers) is { Length: > 0 } namedIds ? namedIds : [.. unfencedBrokers.Select(broker => broker.Id)];
             var cordoned = session.Output.TextOrJson("cordoned", json: "takes nothing new");
             var future = session.Output.TextOrJson("future replicas", json: "arriving");
-            session.Output.Rows(
+            session.Output.WriteRows(
                 unfencedBrokers.SelectMany(broker => broker.Directories.Select(directory => (Broker: broker.Id, Directory: directory))).ToList(),
                 "The brokers have no log directories.",
                 new("broker", entry => entry.Broker),
@@ -100,9 +100,9 @@ internal static class PartitionCommands
         }
     }
 
-    private static ClusterCommand MoveWithinBroker()
+    private static ClusterCommand CreateMoveCommand()
     {
-        var selection = Some(ArgumentArity.OneOrMore);
+        var selection = CreatePartitionsArgument(ArgumentArity.OneOrMore);
         var broker = new Option<int>("--broker")
         {
             HelpName = "N",
@@ -126,7 +126,7 @@ internal static class PartitionCommands
             }
 
             (await session.Admin.MoveReplicasAsync(targetDirectories).ConfigureAwait(false)).ThrowIfFailed();
-            session.Output.Done(
+            session.Output.WriteResult(
                 $"Broker {session.Get(broker)} moves {ErrorText.Count(targetDirectories.Count, "partition")} to {session.Get(to)}. "
                     + "'milena partition directories' shows those that still arrive.",
                 ("broker", session.Get(broker)), ("directory", session.Get(to)), ("partitions", targetDirectories.Count));

@@ -10,11 +10,11 @@ namespace Milena.Cli.Partitions;
 /// <summary>The commands that move partitions to other brokers.</summary>
 internal static class Reassignments
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
-    public static ClusterCommand Reassign()
+    public static ClusterCommand CreateReassignCommand()
     {
-        var selection = PartitionCommands.Some(ArgumentArity.OneOrMore);
+        var selection = PartitionCommands.CreatePartitionsArgument(ArgumentArity.OneOrMore);
         var to = new Option<string?>("--brokers")
         {
             HelpName = "N,...",
@@ -31,9 +31,9 @@ internal static class Reassignments
         {
             var partitions = await PartitionText.FindAsync(session.Admin, session.Get(selection)).ConfigureAwait(false);
             var currentReplicas = partitions.ToDictionary(pair => pair.Key, pair => pair.Value.Replicas);
-            var racksByBroker = await BrokersAsync(session, session.Get(to)).ConfigureAwait(false);
-            var plan = Plan(currentReplicas, racksByBroker, session.Get(replicas));
-            session.Output.Rows(
+            var racksByBroker = await SelectBrokersWithRacksAsync(session, session.Get(to)).ConfigureAwait(false);
+            var plan = PlanReassignment(currentReplicas, racksByBroker, session.Get(replicas));
+            session.Output.WriteRows(
                 plan.OrderBy(pair => pair.Key.Topic, StringComparer.Ordinal).ThenBy(pair => pair.Key.Partition).ToList(),
                 "Nothing has to move.",
                 new("topic", pair => pair.Key.Topic),
@@ -50,17 +50,17 @@ internal static class Reassignments
             result.ThrowIfFailed();
             if (session.Get(wait))
             {
-                await WaitAsync(session, plan.Keys.ToList()).ConfigureAwait(false);
+                await WaitForReassignmentsAsync(session, plan.Keys.ToList()).ConfigureAwait(false);
             }
             else if (!session.Output.IsJson)
             {
-                session.Output.Done("They move now. To see how far they are: milena partition moves");
+                session.Output.WriteResult("They move now. To see how far they are: milena partition moves");
             }
         }, "Each broker gets its share, and as few copies move as that allows.") { selection, to, replicas, dryRun, wait };
     }
 
-    public static ClusterCommand Moves() => new("moves", "list partitions that move to other brokers", async session =>
-        session.Output.Rows(
+    public static ClusterCommand CreateMovesCommand() => new("moves", "list partitions that move to other brokers", async session =>
+        session.Output.WriteRows(
             (await session.Admin.ListReassignmentsAsync().ConfigureAwait(false)).ToList(),
             "No partition moves.",
             new("topic", pair => pair.Key.Topic),
@@ -69,9 +69,9 @@ internal static class Reassignments
             new("adding", pair => pair.Value.Adding),
             new("removing", pair => pair.Value.Removing)));
 
-    public static ClusterCommand Cancel()
+    public static ClusterCommand CreateCancelCommand()
     {
-        var selection = PartitionCommands.Some(ArgumentArity.ZeroOrMore);
+        var selection = PartitionCommands.CreatePartitionsArgument(ArgumentArity.ZeroOrMore);
         return new ClusterCommand("cancel", "have partitions stay where they are, though they began to move", async session =>
         {
             var names = session.Get(selection);
@@ -91,11 +91,11 @@ internal static class Reassignments
                 result.ThrowIfFailed();
             }
 
-            session.Output.Done($"Cancelled the moves of {ErrorText.Count(moving.Count, "partition")}.", ("cancelled", moving.Count));
+            session.Output.WriteResult($"Cancelled the moves of {ErrorText.Count(moving.Count, "partition")}.", ("cancelled", moving.Count));
         }, "Without names: all that move.") { selection };
     }
 
-    private static IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>> Plan(
+    private static IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>> PlanReassignment(
         Dictionary<TopicPartition, IReadOnlyList<int>> currentReplicas, Dictionary<int, string?> brokers, int? replicas)
     {
         try
@@ -111,7 +111,7 @@ internal static class Reassignments
         }
     }
 
-    private static async Task<Dictionary<int, string?>> BrokersAsync(Session session, string? brokerIds)
+    private static async Task<Dictionary<int, string?>> SelectBrokersWithRacksAsync(Session session, string? brokerIds)
     {
         var liveBrokers =
             (await session.Admin.DescribeClusterAsync().ConfigureAwait(false)).Brokers.ToDictionary(broker => broker.Id, broker => broker.Rack);
@@ -134,13 +134,13 @@ internal static class Reassignments
         return selectedBrokers;
     }
 
-    private static async Task WaitAsync(Session session, List<TopicPartition> partitions)
+    private static async Task WaitForReassignmentsAsync(Session session, List<TopicPartition> partitions)
     {
         using var progress = session.Progress("Moving", partitions.Count);
         while (await session.Admin.ListReassignmentsAsync(partitions, session.Stopped).ConfigureAwait(false) is { Count: > 0 } moving)
         {
             progress.Report(partitions.Count - moving.Count);
-            await Task.Delay(Pause, session.Stopped).ConfigureAwait(false);
+            await Task.Delay(PollInterval, session.Stopped).ConfigureAwait(false);
         }
     }
 }

@@ -39,7 +39,7 @@ internal sealed class ClusterPackages(ServiceClient worker, Terminal terminal) :
     {
         var response = await worker.RequestAsync(HttpMethod.Put, PluginPackages.PathOf(id, version));
         var package = PluginPackageInfo.Of(JsonNode.Parse(response)!);
-        return await PrintAsync([package]);
+        return await PrintPackagesAsync([package]);
     }
 
     public async Task<int> RemoveAsync(string id, string? version)
@@ -62,7 +62,7 @@ internal sealed class ClusterPackages(ServiceClient worker, Terminal terminal) :
             await terminal.Errors.WriteLineAsync("milena: Nothing is installed.");
         }
 
-        var exitCode = await PrintAsync(installed);
+        var exitCode = await PrintPackagesAsync(installed);
         return catalog.Problems.Count == 0 ? exitCode : ExitCodes.Failure;
     }
 
@@ -92,7 +92,7 @@ internal sealed class ClusterPackages(ServiceClient worker, Terminal terminal) :
         return $"for the cluster by {package.InstalledBy}; nodes that have it ready: {nodeList}";
     }
 
-    private async Task<int> PrintAsync(List<PluginPackageInfo> packages)
+    private async Task<int> PrintPackagesAsync(List<PluginPackageInfo> packages)
     {
         foreach (var package in packages)
         {

@@ -43,11 +43,11 @@ public abstract class ConnectCommand(PluginHost host) : ICommand
     private protected abstract Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal);
 
     /// <param name="more">Options of this command, besides those that all have.</param>
-    private protected static Arguments Read(IReadOnlyList<string> arguments, params string[] more) =>
+    private protected static Arguments ParseArguments(IReadOnlyList<string> arguments, params string[] more) =>
         new(arguments, [Plugins, Data, Config, .. more]);
 
     /// <summary>The folders that a node with the same configuration looks into.</summary>
-    private protected IReadOnlyList<string> PluginPathOf(Arguments arguments)
+    private protected IReadOnlyList<string> GetPluginPath(Arguments arguments)
     {
         if (arguments.Find(Plugins) is { Length: > 0 } folders)
         {
@@ -68,7 +68,7 @@ public abstract class ConnectCommand(PluginHost host) : ICommand
 
     /// <summary>Splits <c>NAME:VERSION</c>.</summary>
     /// <returns>The version is null if the word has none.</returns>
-    private protected static (string Id, string? Version) Split(string word)
+    private protected static (string Id, string? Version) SplitIdAndVersion(string word)
     {
         if (word.Split(':', 2) is [var id, { Length: > 0 } version])
         {

@@ -25,15 +25,15 @@ public sealed class ConnectInstallCommand(PluginHost host) : ConnectCommand(host
 
     private protected override async Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = Read(arguments, Source, ClusterPackages.Option);
-        var (id, version) = Split(options.TheWord("NAME"));
+        var options = ParseArguments(arguments, Source, ClusterPackages.Option);
+        var (id, version) = SplitIdAndVersion(options.TheWord("NAME"));
         using var cluster = ClusterPackages.Open(options, terminal);
         if (cluster is not null)
         {
             return await cluster.InstallAsync(id, version);
         }
 
-        var installer = new PluginInstaller(PluginPathOf(options)[0]);
+        var installer = new PluginInstaller(GetPluginPath(options)[0]);
         using var hub = new PluginHub(options.All(Source));
         var installed = await hub.InstallAsync(id, version, installer, BuiltInPackages.Provided, PluginFolder.FindProblem);
         var folder = PluginFolder.Load(installed.Folder);

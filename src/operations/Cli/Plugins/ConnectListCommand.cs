@@ -31,7 +31,7 @@ public sealed class ConnectListCommand(PluginHost host) : ConnectCommand(host)
 
     private protected override async Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = Read(arguments, ClusterPackages.Option);
+        var options = ParseArguments(arguments, ClusterPackages.Option);
         options.NoWords();
         using var cluster = ClusterPackages.Open(options, terminal);
         if (cluster is not null)
@@ -39,7 +39,7 @@ public sealed class ConnectListCommand(PluginHost host) : ConnectCommand(host)
             return await cluster.ListAsync();
         }
 
-        var paths = PluginPathOf(options);
+        var paths = GetPluginPath(options);
         var packages = paths.SelectMany(path => new PluginInstaller(path).List()).ToDictionary(plugin => plugin.Folder, plugin => plugin.Package);
         var folders = new PluginCatalog([], paths).Folders;
         foreach (var folder in folders)

@@ -33,7 +33,7 @@ public sealed class ConnectPreviewCommand(PluginHost host) : ConnectCommand(host
 
     private protected override async Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = Read(arguments, Count);
+        var options = ParseArguments(arguments, Count);
         var count = ReadCount(options);
         var file = options.TheWord("FILE");
         var (settings, name) = ConnectorFile.Read(file, terminal.Errors.WriteLine);
@@ -43,7 +43,7 @@ public sealed class ConnectPreviewCommand(PluginHost host) : ConnectCommand(host
         }
 
         using var logs = Host.OpenLogs();
-        var plugins = new PluginCatalog([.. Host.BuiltIn()], PluginPathOf(options), logs.CreateLogger("Milena.Connect"));
+        var plugins = new PluginCatalog([.. Host.BuiltIn()], GetPluginPath(options), logs.CreateLogger("Milena.Connect"));
         await using var preview = new ConnectorPreview(settings.ToJsonString(), plugins, sentence => terminal.Errors.WriteLine(sentence), logs);
         if (await preview.FindProblemsAsync(CancellationToken.None) is { Count: > 0 } problems)
         {

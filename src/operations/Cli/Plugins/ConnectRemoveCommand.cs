@@ -22,15 +22,15 @@ public sealed class ConnectRemoveCommand(PluginHost host) : ConnectCommand(host)
 
     private protected override async Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = Read(arguments, ClusterPackages.Option);
-        var (id, version) = Split(options.TheWord("NAME"));
+        var options = ParseArguments(arguments, ClusterPackages.Option);
+        var (id, version) = SplitIdAndVersion(options.TheWord("NAME"));
         using var cluster = ClusterPackages.Open(options, terminal);
         if (cluster is not null)
         {
             return await cluster.RemoveAsync(id, version);
         }
 
-        foreach (var removed in new PluginInstaller(PluginPathOf(options)[0]).Remove(id, version))
+        foreach (var removed in new PluginInstaller(GetPluginPath(options)[0]).Remove(id, version))
         {
             await terminal.Output.WriteLineAsync($"{removed.Package.Id} {removed.Package.Version} is removed");
         }

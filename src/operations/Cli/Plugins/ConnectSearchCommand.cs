@@ -27,9 +27,9 @@ public sealed class ConnectSearchCommand(PluginHost host) : ConnectCommand(host)
 
     private protected override async Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = Read(arguments, Type, Support, Source, ClusterPackages.Option);
-        var kind = Choice(options, Type, PluginPackage.AllKinds);
-        var support = Choice(options, Support, [BuiltIn, Community]);
+        var options = ParseArguments(arguments, Type, Support, Source, ClusterPackages.Option);
+        var kind = ReadChoice(options, Type, PluginPackage.AllKinds);
+        var support = ReadChoice(options, Support, [BuiltIn, Community]);
         List<PluginPackage> found = [];
         var hasProblems = false;
         using var cluster = ClusterPackages.Open(options, terminal);
@@ -106,7 +106,7 @@ public sealed class ConnectSearchCommand(PluginHost host) : ConnectCommand(host)
     }
 
     /// <returns>Null where the option is not given.</returns>
-    private static string? Choice(Arguments options, string name, IReadOnlyList<string> choices)
+    private static string? ReadChoice(Arguments options, string name, IReadOnlyList<string> choices)
     {
         if (options.Find(name) is { } given && !choices.Contains(given))
         {

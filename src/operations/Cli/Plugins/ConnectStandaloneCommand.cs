@@ -62,7 +62,7 @@ public sealed class ConnectStandaloneCommand(PluginHost host, Func<ILoggerFactor
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(Stopping);
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, HandleStopSignal);
         using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, HandleStopSignal);
-        await RunAsync(worker, connectors, terminal, stop.Token);
+        await RunWorkerAsync(worker, connectors, terminal, stop.Token);
         return ExitCodes.Success;
 
         void HandleStopSignal(PosixSignalContext signal)
@@ -72,16 +72,16 @@ public sealed class ConnectStandaloneCommand(PluginHost host, Func<ILoggerFactor
         }
     }
 
-    private async Task RunAsync(WorkerFile worker, List<(string File, JsonElement Request)> connectors, Terminal terminal, CancellationToken stopping)
+    private async Task RunWorkerAsync(WorkerFile worker, List<(string File, JsonElement Request)> connectors, Terminal terminal, CancellationToken stopping)
     {
         using var logs = openAllLogs();
         using var clientLogs = Host.OpenLogs();
-        await using var client = Connect(worker.Client, clientLogs);
+        await using var client = CreateClient(worker.Client, clientLogs);
         await client.Admin.DescribeClusterAsync(cancellation: stopping);
         var system = ActorSystem.Create("connect", AkkaSettings);
         try
         {
-            await using var server = await BindAsync(worker, logs);
+            await using var server = await BindRestServerAsync(worker, logs);
             server.Open(client, schemas: null, system);
             if (!IPAddress.IsLoopback(worker.Listen.Address))
             {
@@ -92,7 +92,7 @@ public sealed class ConnectStandaloneCommand(PluginHost host, Func<ILoggerFactor
 
             foreach (var (file, request) in connectors)
             {
-                await CreateAsync(server, file, request, stopping);
+                await CreateConnectorAsync(server, file, request, stopping);
             }
 
             await terminal.Output.WriteLineAsync($"The worker runs. Its REST interface is at {server.Address}");
@@ -104,7 +104,7 @@ public sealed class ConnectStandaloneCommand(PluginHost host, Func<ILoggerFactor
         }
     }
 
-    private static MilenaClient Connect(ClientSettings settings, ILoggerFactory logs)
+    private static MilenaClient CreateClient(ClientSettings settings, ILoggerFactory logs)
     {
         try
         {
@@ -118,7 +118,7 @@ public sealed class ConnectStandaloneCommand(PluginHost host, Func<ILoggerFactor
         }
     }
 
-    private static async Task<ConnectServer> BindAsync(WorkerFile worker, ILoggerFactory logs)
+    private static async Task<ConnectServer> BindRestServerAsync(WorkerFile worker, ILoggerFactory logs)
     {
         try
         {
@@ -132,7 +132,7 @@ public sealed class ConnectStandaloneCommand(PluginHost host, Func<ILoggerFactor
         }
     }
 
-    private static async Task CreateAsync(ConnectServer server, string file, JsonElement request, CancellationToken stopping)
+    private static async Task CreateConnectorAsync(ConnectServer server, string file, JsonElement request, CancellationToken stopping)
     {
         try
         {

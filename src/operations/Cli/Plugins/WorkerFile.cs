@@ -16,7 +16,7 @@ internal sealed partial record WorkerFile(ConnectOptions Options, ClientSettings
     private static readonly string[] ClientPrefixes = ["", "producer.", "consumer.", "admin."];
 
     /// <summary>They guard the REST interface of Kafka's worker. Ignoring them would leave it open.</summary>
-    private static readonly string[] Guards = ["rest.extension.classes", "admin.listeners"];
+    private static readonly string[] RestSecuritySettings = ["rest.extension.classes", "admin.listeners"];
 
     /// <exception cref="CommandException">The file cannot be read, or a setting is missing or not supported.</exception>
     public static WorkerFile Read(string file, Action<string> tell)
@@ -26,13 +26,13 @@ internal sealed partial record WorkerFile(ConnectOptions Options, ClientSettings
             var options = ConnectOptions.OfStandalone(
                 UserFiles.ReadSettings(file, tell).ToDictionary(setting => setting.Key, setting => (string?)setting.Value.Trim()), tell);
             var settings = options.Settings.ToDictionary();
-            if (Array.Find(Guards, name => !string.IsNullOrEmpty(settings.GetValueOrDefault(name))) is { } unsupportedSetting)
+            if (Array.Find(RestSecuritySettings, name => !string.IsNullOrEmpty(settings.GetValueOrDefault(name))) is { } unsupportedSetting)
             {
                 throw new ConfigException($"{unsupportedSetting} is not supported. Remove it, and let the worker listen on 127.0.0.1.");
             }
 
-            var client = new ClientSettings(TakeLogin(settings));
-            return new WorkerFile(options with { Settings = settings }, client, ListenerOf(settings.GetValueOrDefault("listeners")));
+            var client = new ClientSettings(ExtractConnectionSettings(settings));
+            return new WorkerFile(options with { Settings = settings }, client, ParseListener(settings.GetValueOrDefault("listeners")));
         }
         catch (ConfigException e)
         {
@@ -41,7 +41,7 @@ internal sealed partial record WorkerFile(ConnectOptions Options, ClientSettings
     }
 
     /// <summary>Removes the settings of the cluster and the login. Kafka's files repeat them for each client, and here all share one.</summary>
-    private static Dictionary<string, string> TakeLogin(Dictionary<string, string?> settings)
+    private static Dictionary<string, string> ExtractConnectionSettings(Dictionary<string, string?> settings)
     {
         var connectionSettings = new Dictionary<string, string>();
         foreach (var prefix in ClientPrefixes)
@@ -66,7 +66,7 @@ internal sealed partial record WorkerFile(ConnectOptions Options, ClientSettings
         return connectionSettings;
     }
 
-    private static IPEndPoint ListenerOf(string? listeners)
+    private static IPEndPoint ParseListener(string? listeners)
     {
         if (string.IsNullOrEmpty(listeners))
         {

@@ -43,19 +43,19 @@ internal static class ConsumeCommand
         var registry = RecordOptions.Registry();
         return new ClusterCommand("consume", "read the records of a topic, without a group", async session =>
         {
-            using var schemas = RecordOptions.Connect(session, registry);
+            using var schemas = RecordOptions.ConnectToRegistry(session, registry);
             var reader = new TopicReader(session.Client, schemas);
             var undecoded = new DropCounter(TimeProvider.System);
-            var query = StartAt(new RecordQuery(session.Get(topic)), session.Get(from)) with
+            var query = WithStartPosition(new RecordQuery(session.Get(topic)), session.Get(from)) with
             {
                 Partitions = session.Get(partitions),
-                Filter = new RecordFilter(session.Get(key), session.Get(value), session.Get(header), ConditionOf(session.Get(where)))
+                Filter = new RecordFilter(session.Get(key), session.Get(value), session.Get(header), ParseCondition(session.Get(where)))
                 {
-                    OnUndecoded = record => undecoded.AddDropped(CauseOf(record)),
+                    OnUndecoded = record => undecoded.AddDropped(CreateDropCause(record)),
                 },
-                KeyFormat = RecordOptions.Read(session.Get(keyFormat)),
-                ValueFormat = RecordOptions.Read(session.Get(valueFormat)),
-                MaxRecords = Positive(session.Get(last) ?? session.Get(max) ?? int.MaxValue),
+                KeyFormat = RecordOptions.ParseFormat(session.Get(keyFormat)),
+                ValueFormat = RecordOptions.ParseFormat(session.Get(valueFormat)),
+                MaxRecords = RequirePositive(session.Get(last) ?? session.Get(max) ?? int.MaxValue),
             };
             using var output = new RecordOutput(
                 session.Terminal, session.Output.IsJson, session.Get(valuesOnly), keepsBytes: !session.Has(valueFormat));
@@ -68,7 +68,7 @@ internal static class ConsumeCommand
                         throw new CommandException("--last reads the end of the topic, and goes with neither --from nor --follow.");
                     }
 
-                    await WriteLastAsync(reader, query, output.Write, session).ConfigureAwait(false);
+                    await WriteLastRecordsAsync(reader, query, output.Write, session).ConfigureAwait(false);
                 }
                 else
                 {
@@ -93,7 +93,7 @@ internal static class ConsumeCommand
         { topic, from, last, follow, max, partitions, key, value, header, where, keyFormat, valueFormat, valuesOnly, registry };
     }
 
-    private static DropCause CauseOf(ShownRecord record)
+    private static DropCause CreateDropCause(ShownRecord record)
     {
         var undecodedPart = record.Value is { IsUnread: true } ? record.Value : record.Key;
         var reason = undecodedPart?.Problem ?? "no schema registry responds";
@@ -119,7 +119,7 @@ internal static class ConsumeCommand
         }
     }
 
-    private static async Task WriteLastAsync(TopicReader reader, RecordQuery query, Action<ShownRecord> write, Session session)
+    private static async Task WriteLastRecordsAsync(TopicReader reader, RecordQuery query, Action<ShownRecord> write, Session session)
     {
         var page = await reader.SearchAsync(query with { Start = RecordStart.Newest }, cancellation: session.Stopped).ConfigureAwait(false);
         foreach (var record in page.Records.Reverse())
@@ -133,7 +133,7 @@ internal static class ConsumeCommand
         }
     }
 
-    private static RecordQuery StartAt(RecordQuery query, string? position) => position switch
+    private static RecordQuery WithStartPosition(RecordQuery query, string? position) => position switch
     {
         null or "latest" => query with { Start = RecordStart.Newest },
         "earliest" => query with { Start = RecordStart.Oldest },
@@ -146,7 +146,7 @@ internal static class ConsumeCommand
                     + Hints.For(position, "earliest", "latest")),
     };
 
-    private static RecordCondition? ConditionOf(string? text)
+    private static RecordCondition? ParseCondition(string? text)
     {
         try
         {
@@ -158,7 +158,7 @@ internal static class ConsumeCommand
         }
     }
 
-    private static int Positive(int number)
+    private static int RequirePositive(int number)
     {
         if (number <= 0)
         {

@@ -12,9 +12,9 @@ internal static class KeyCommands
 {
     private const int PageRecords = 1000;
 
-    public static Command Create() => new("key") { Read(), Version(), Append() };
+    public static Command Create() => new("key") { CreateReadCommand(), CreateVersionCommand(), CreateAppendCommand() };
 
-    private static ClusterCommand Read()
+    private static ClusterCommand CreateReadCommand()
     {
         var key = new KeyOptions();
         var from = new Option<long?>("--from") { HelpName = "VERSION", Description = "begin at this version  (default: the first)" };
@@ -34,15 +34,15 @@ internal static class KeyCommands
                 throw new CommandException("--from is a number from 0 on, and --max one from 1 on.");
             }
 
-            using var schemas = RecordOptions.Connect(session, key.Registry);
+            using var schemas = RecordOptions.ConnectToRegistry(session, key.Registry);
             var keys = new TopicReader(session.Client, schemas).Keys;
-            var keyBytes = await key.BytesAsync(session, schemas).ConfigureAwait(false);
+            var keyBytes = await key.EncodeKeyAsync(session, schemas).ConfigureAwait(false);
             var keyFormat = session.Get(key.Format);
             var keyHasSchema = keyFormat is ProduceCommand.BySchema or ProduceCommand.AsShown;
             var query = new RecordQuery(session.Get(key.Topic))
             {
-                KeyFormat = keyHasSchema ? PartFormat.Automatic : RecordOptions.Read(keyFormat),
-                ValueFormat = RecordOptions.Read(session.Get(valueFormat)),
+                KeyFormat = keyHasSchema ? PartFormat.Automatic : RecordOptions.ParseFormat(keyFormat),
+                ValueFormat = RecordOptions.ParseFormat(session.Get(valueFormat)),
             };
             using var output = new RecordOutput(
                 session.Terminal, session.Output.IsJson, session.Get(valuesOnly), keepsBytes: !session.Has(valueFormat));
@@ -69,21 +69,21 @@ internal static class KeyCommands
         { key.Topic, key.Key, from, latest, max, key.Format, valueFormat, valuesOnly, key.Registry };
     }
 
-    private static ClusterCommand Version()
+    private static ClusterCommand CreateVersionCommand()
     {
         var key = new KeyOptions();
         return new ClusterCommand("version", "print the version of a key", async session =>
         {
-            using var schemas = RecordOptions.Connect(session, key.Registry);
-            var keyBytes = await key.BytesAsync(session, schemas).ConfigureAwait(false);
+            using var schemas = RecordOptions.ConnectToRegistry(session, key.Registry);
+            var keyBytes = await key.EncodeKeyAsync(session, schemas).ConfigureAwait(false);
             var page = await session.Client.Keys
                 .ReadPageAsync<byte[], byte[]>(session.Get(key.Topic), keyBytes, maxRecords: 0, cancellation: session.Stopped).ConfigureAwait(false);
-            session.Output.Done(FormattableString.Invariant($"{page.Version}"), ("version", page.Version));
+            session.Output.WriteResult(FormattableString.Invariant($"{page.Version}"), ("version", page.Version));
         }, "A key without records has a version too, which an append can expect.")
         { key.Topic, key.Key, key.Format, key.Registry };
     }
 
-    private static ClusterCommand Append()
+    private static ClusterCommand CreateAppendCommand()
     {
         var key = new KeyOptions();
         var expect = new Option<string>("--expect")
@@ -99,7 +99,7 @@ internal static class KeyCommands
         };
         var file = new Option<string?>("--file") { HelpName = "FILE", Description = "one record for each line of this file" };
         var delete = new Option<bool>("--delete") { Description = "one record without a value, which deletes the key from a compacted topic" };
-        var headers = ProduceCommand.Headers();
+        var headers = ProduceCommand.CreateHeaderOption();
         var id = new Option<string?>("--id") { HelpName = "TEXT", Description = "a repeated append with the same id appends nothing, and succeeds" };
         var valueFormat = RecordOptions.Format("--value-format", "what values are, as for produce", ProduceCommand.Formats);
         return new ClusterCommand("append", "append records to a key, all or none, if it has the expected version", async session =>
@@ -109,31 +109,31 @@ internal static class KeyCommands
                 throw new CommandException("Give only one of --value, --file and --delete.");
             }
 
-            var expected = Parsed("--expect", () => KeyAccess.ParseExpected(session.Get(expect)!));
+            var expected = ParseUserInput("--expect", () => KeyAccess.ParseExpected(session.Get(expect)!));
             if (session.Get(id) is "")
             {
                 throw new CommandException("--id is empty.");
             }
 
             var appendId = session.Get(id);
-            var recordHeaders = session.Get(headers)!.Select(ProduceCommand.HeaderOf).ToList();
+            var recordHeaders = session.Get(headers)!.Select(ProduceCommand.ParseHeader).ToList();
             var topic = session.Get(key.Topic);
-            using var schemas = RecordOptions.Connect(session, key.Registry);
-            var keyBytes = await key.BytesAsync(session, schemas).ConfigureAwait(false);
+            using var schemas = RecordOptions.ConnectToRegistry(session, key.Registry);
+            var keyBytes = await key.EncodeKeyAsync(session, schemas).ConfigureAwait(false);
             List<KeyRecord<byte[]>> records = [new(null, recordHeaders)];
             if (!session.Get(delete))
             {
                 var format = session.Get(valueFormat);
-                var encode = await ProduceCommand.PartAsync(new RecordWriter(session.Client, schemas), topic, isKey: false, format, session.Stopped)
+                var encode = await ProduceCommand.CreateEncoderAsync(new RecordWriter(session.Client, schemas), topic, isKey: false, format, session.Stopped)
                     .ConfigureAwait(false);
                 IEnumerable<byte[]> encoded;
                 if (session.Has(values))
                 {
-                    encoded = session.Get(values)!.Select(value => Parsed("--value", () => encode(value)));
+                    encoded = session.Get(values)!.Select(value => ParseUserInput("--value", () => encode(value)));
                 }
                 else
                 {
-                    encoded = ReadLines(session, session.Get(file), encode, ProduceCommand.SkipsBlankLines(format));
+                    encoded = ReadAndEncodeLines(session, session.Get(file), encode, ProduceCommand.SkipsBlankLines(format));
                 }
 
                 records = [.. encoded.Select(value => new KeyRecord<byte[]>(value, recordHeaders))];
@@ -143,11 +143,11 @@ internal static class KeyCommands
             {
                 var version = await session.Client.Keys
                     .AppendRecordsAsync(topic, keyBytes, expected, records, appendId: appendId, cancellation: session.Stopped).ConfigureAwait(false);
-                session.Output.Done($"Appended. The new version is {version}.", ("conflict", false), ("version", version));
+                session.Output.WriteResult($"Appended. The new version is {version}.", ("conflict", false), ("version", version));
             }
             catch (VersionConflictException e) when (session.Output.IsJson)
             {
-                session.Output.Done(e.Message, ("conflict", true), ("version", e.ActualVersion));
+                session.Output.WriteResult(e.Message, ("conflict", true), ("version", e.ActualVersion));
                 throw;
             }
         }, "With another version, nothing is appended, the error names the actual version, and the exit code is 1.")
@@ -155,7 +155,7 @@ internal static class KeyCommands
     }
 
     /// <summary>All lines are kept until they are sent, so reading ends at the limits of an append.</summary>
-    private static List<byte[]> ReadLines(Session session, string? file, Func<string, byte[]> encode, bool skipsBlank)
+    private static List<byte[]> ReadAndEncodeLines(Session session, string? file, Func<string, byte[]> encode, bool skipsBlank)
     {
         using var input = new RecordLines(file, session.Terminal);
         var maxBytes = session.Settings.Producer.MaxRequestBytes;
@@ -169,7 +169,7 @@ internal static class KeyCommands
                 line++;
                 if (!skipsBlank || !string.IsNullOrWhiteSpace(text))
                 {
-                    values.Add(Parsed($"Line {line}", () => encode(text!)));
+                    values.Add(ParseUserInput($"Line {line}", () => encode(text!)));
                     bytes += values[^1].Length;
                 }
 
@@ -195,7 +195,7 @@ internal static class KeyCommands
     }
 
     /// <param name="place">Where the text comes from, for the error.</param>
-    private static T Parsed<T>(string place, Func<T> parse)
+    private static T ParseUserInput<T>(string place, Func<T> parse)
     {
         try
         {
@@ -218,12 +218,12 @@ internal static class KeyCommands
 
         public Option<string?> Registry { get; } = RecordOptions.Registry();
 
-        public async Task<byte[]> BytesAsync(Session session, ISchemaRegistry schemas)
+        public async Task<byte[]> EncodeKeyAsync(Session session, ISchemaRegistry schemas)
         {
-            var encode = await ProduceCommand.PartAsync(
+            var encode = await ProduceCommand.CreateEncoderAsync(
                 new RecordWriter(session.Client, schemas), session.Get(Topic), isKey: true, session.Get(Format), session.Stopped)
                 .ConfigureAwait(false);
-            return Parsed(Key.Name, () => encode(session.Get(Key)));
+            return ParseUserInput(Key.Name, () => encode(session.Get(Key)));
         }
     }
 }

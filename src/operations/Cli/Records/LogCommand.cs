@@ -18,13 +18,13 @@ internal static class LogCommand
         var registry = RecordOptions.Registry();
         return new ClusterCommand("log", "show what is in the files of a partition", async session =>
         {
-            using var schemas = RecordOptions.Connect(session, registry);
+            using var schemas = RecordOptions.ConnectToRegistry(session, registry);
             var decoder = new RecordDecoder(schemas);
             var damagedBatches = 0;
-            foreach (var file in session.Get(paths).SelectMany(FilesOf))
+            foreach (var file in session.Get(paths).SelectMany(FindLogFiles))
             {
-                var (topic, partition) = PartitionOf(file);
-                await foreach (var batch in ReadAsync(file).ConfigureAwait(false))
+                var (topic, partition) = ParsePartitionDirectory(file);
+                await foreach (var batch in ReadBatchesAsync(file).ConfigureAwait(false))
                 {
                     if (batch.Problem is not null)
                     {
@@ -33,13 +33,13 @@ internal static class LogCommand
 
                     if (!session.Get(records) || batch.Problem is not null)
                     {
-                        Write(session, file, batch);
+                        PrintBatch(session, file, batch);
                         continue;
                     }
 
                     foreach (var record in await LogFile.DecodeAsync(batch, topic, partition, decoder).ConfigureAwait(false))
                     {
-                        session.Terminal.Output.WriteLine(session.Output.IsJson ? RecordExport.JsonLine(record) : RecordOptions.Line(record));
+                        session.Terminal.Output.WriteLine(session.Output.IsJson ? RecordExport.JsonLine(record) : RecordOptions.FormatLine(record));
                     }
                 }
             }
@@ -51,7 +51,7 @@ internal static class LogCommand
         }, "It needs no broker. The exit code is 1 where a batch is damaged.") { paths, records, registry };
     }
 
-    private static IEnumerable<string> FilesOf(string path)
+    private static IEnumerable<string> FindLogFiles(string path)
     {
         if (Directory.Exists(path))
         {
@@ -67,7 +67,7 @@ internal static class LogCommand
     }
 
     /// <summary>Takes the topic and partition from the directory's name, as brokers form it.</summary>
-    private static (string Topic, int Partition) PartitionOf(string file)
+    private static (string Topic, int Partition) ParsePartitionDirectory(string file)
     {
         var directory = Path.GetFileName(Path.GetDirectoryName(Path.GetFullPath(file))) ?? "";
         var dash = directory.LastIndexOf('-');
@@ -79,7 +79,7 @@ internal static class LogCommand
         return (directory, 0);
     }
 
-    private static async IAsyncEnumerable<LogBatch> ReadAsync(string file)
+    private static async IAsyncEnumerable<LogBatch> ReadBatchesAsync(string file)
     {
         await using var batches = LogFile.ReadAsync(file).GetAsyncEnumerator();
         while (true)
@@ -100,7 +100,7 @@ internal static class LogCommand
         }
     }
 
-    private static void Write(Session session, string file, LogBatch batch)
+    private static void PrintBatch(Session session, string file, LogBatch batch)
     {
         var header = batch.Header;
         var kind = header switch
@@ -110,7 +110,7 @@ internal static class LogCommand
             _ => "records",
         };
         var sizeInBytes = header.BatchLength > 0 ? header.SizeInBytes : 0;
-        session.Output.Done(
+        session.Output.WriteResult(
             FormatBatch(file, batch, kind),
             ("file", file),
             ("position", batch.Position),

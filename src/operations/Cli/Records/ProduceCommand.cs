@@ -29,7 +29,7 @@ internal static class ProduceCommand
         var separator = new Option<string?>("--separator") { HelpName = "TEXT", Description = "what stands between key and value in a line" };
         var delete =
             new Option<bool>("--delete") { Description = "one record with --key and no value, which deletes the key from a compacted topic" };
-        var headers = Headers();
+        var headers = CreateHeaderOption();
         var partition = new Option<int?>("--partition") { HelpName = "N", Description = "where the records go  (default: where their keys belong)" };
         var keyFormat = RecordOptions.Format("--key-format", "what keys are", Formats);
         var valueFormat = RecordOptions.Format(
@@ -52,14 +52,14 @@ internal static class ProduceCommand
                 throw new CommandException("--value and --file do not go together.");
             }
 
-            using var schemas = RecordOptions.Connect(session, registry);
+            using var schemas = RecordOptions.ConnectToRegistry(session, registry);
             var writer = new RecordWriter(session.Client, schemas);
             var name = session.Get(topic);
             // Fail now if the topic is missing. A producer would wait for it to be created.
             await session.Admin.DescribeTopicAsync(name, cancellation: session.Stopped).ConfigureAwait(false);
-            var encodeKey = await PartAsync(writer, name, isKey: true, session.Get(keyFormat), session.Stopped).ConfigureAwait(false);
-            var encodeValue = await PartAsync(writer, name, isKey: false, session.Get(valueFormat), session.Stopped).ConfigureAwait(false);
-            var recordHeaders = session.Get(headers)!.Select(HeaderOf).ToList();
+            var encodeKey = await CreateEncoderAsync(writer, name, isKey: true, session.Get(keyFormat), session.Stopped).ConfigureAwait(false);
+            var encodeValue = await CreateEncoderAsync(writer, name, isKey: false, session.Get(valueFormat), session.Stopped).ConfigureAwait(false);
+            var recordHeaders = session.Get(headers)!.Select(ParseHeader).ToList();
             var isSingleRecord = session.Get(delete) || session.Has(value);
             using var input = isSingleRecord ? null : new RecordLines(session.Get(file), session.Terminal);
             var sent = new SentRecords();
@@ -74,7 +74,7 @@ internal static class ProduceCommand
                 {
                     if (isSingleRecord || !IsSkippedLine(text, session.Get(separator), session.Get(valueFormat)))
                     {
-                        var (keyText, valueText) = Split(text, session.Get(separator));
+                        var (keyText, valueText) = SplitKeyAndValue(text, session.Get(separator));
                         keyText ??= session.Get(key);
                         var keyBytes = keyText is null ? null : encodeKey(keyText);
                         var valueBytes = valueText is null ? null : encodeValue(valueText);
@@ -120,19 +120,19 @@ internal static class ProduceCommand
                     + "Write other bytes as hex or base64, and name that with --value-format or --key-format.";
             }
 
-            await sent.SettleAsync().ConfigureAwait(false);
+            await sent.WaitForAllAsync().ConfigureAwait(false);
             ThrowIfRejected(sent, isSingleRecord);
             if (inputError is not null)
             {
-                var message = isSingleRecord ? inputError : $"Line {line}: {inputError} {Count(sent.Written, "before")}";
+                var message = isSingleRecord ? inputError : $"Line {line}: {inputError} {DescribeWrittenRecords(sent.Written, "before")}";
                 throw new CommandException(message);
             }
 
-            session.Output.Done($"Wrote {ErrorText.Count(sent.Written, "record")} to '{name}'.", ("topic", name), ("records", sent.Written));
+            session.Output.WriteResult($"Wrote {ErrorText.Count(sent.Written, "record")} to '{name}'.", ("topic", name), ("records", sent.Written));
         }) { topic, value, file, key, separator, delete, headers, partition, keyFormat, valueFormat, registry };
     }
 
-    public static Option<string[]> Headers() =>
+    public static Option<string[]> CreateHeaderOption() =>
         new("--header") { HelpName = "NAME=VALUE", Description = "a header of all records; may be repeated", DefaultValueFactory = _ => [] };
 
     /// <summary>A blank line is an empty value where the format has one, and is passed over elsewhere.</summary>
@@ -167,17 +167,17 @@ internal static class ProduceCommand
             throw new CommandException(reason, ExitCodes.Failure);
         }
 
-        var message = $"Line {rejected.Line}: {reason} {Count(sent.WrittenBefore, "before")}";
+        var message = $"Line {rejected.Line}: {reason} {DescribeWrittenRecords(sent.WrittenBefore, "before")}";
         if (sent.Written > sent.WrittenBefore)
         {
-            message += $" {Count(sent.Written - sent.WrittenBefore, "behind")}";
+            message += $" {DescribeWrittenRecords(sent.Written - sent.WrittenBefore, "behind")}";
         }
 
         throw new CommandException(message, ExitCodes.Failure);
     }
 
     /// <summary>Says how many records were written before or after a line that failed.</summary>
-    private static string Count(long written, string where)
+    private static string DescribeWrittenRecords(long written, string where)
     {
         if (written == 0)
         {
@@ -188,12 +188,12 @@ internal static class ProduceCommand
         return $"{ErrorText.Count(written, "record")} {where} it {verb} written.";
     }
 
-    public static async Task<Func<string, byte[]>> PartAsync(
+    public static async Task<Func<string, byte[]>> CreateEncoderAsync(
         RecordWriter writer, string topic, bool isKey, string? format, CancellationToken cancellation)
     {
         if (format is not (BySchema or AsShown))
         {
-            return text => RecordWriter.Encode(text, RecordOptions.Read(format));
+            return text => RecordWriter.Encode(text, RecordOptions.ParseFormat(format));
         }
 
         try
@@ -215,7 +215,7 @@ internal static class ProduceCommand
     }
 
     /// <summary>Parses a header. A record may have several headers of the same name.</summary>
-    public static KeyValuePair<string, byte[]?> HeaderOf(string text)
+    public static KeyValuePair<string, byte[]?> ParseHeader(string text)
     {
         var equals = text.IndexOf('=');
         if (equals <= 0)
@@ -228,7 +228,7 @@ internal static class ProduceCommand
 
     /// <returns>The key and the value in the line.</returns>
     /// <exception cref="FormatException">The line has no separator.</exception>
-    private static (string? Key, string? Value) Split(string? line, string? separator)
+    private static (string? Key, string? Value) SplitKeyAndValue(string? line, string? separator)
     {
         if (line is null || string.IsNullOrEmpty(separator))
         {

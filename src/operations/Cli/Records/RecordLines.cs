@@ -9,7 +9,7 @@ internal sealed class RecordLines : IDisposable
     /// <summary>Null for the keyboard.</summary>
     private readonly Stream? _stream;
     private readonly Encoding? _encoding;
-    private readonly long _start;
+    private readonly long _startPosition;
 
     /// <param name="file">Null for standard input.</param>
     /// <exception cref="CommandException">The file is missing.</exception>
@@ -36,7 +36,7 @@ internal sealed class RecordLines : IDisposable
             terminal.Errors.WriteLine($"Type a value and Enter for each record, and {endKeys} at the end.");
         }
 
-        _start = CanRepeat ? _stream!.Position : 0;
+        _startPosition = CanRepeat ? _stream!.Position : 0;
     }
 
     /// <summary>Whether <see cref="Read"/> may be called again.</summary>
@@ -47,7 +47,7 @@ internal sealed class RecordLines : IDisposable
     {
         if (CanRepeat)
         {
-            _stream!.Position = _start;
+            _stream!.Position = _startPosition;
         }
 
         using var lines = _stream is null ? null : new UnicodeLines(_stream, _encoding);

@@ -20,11 +20,11 @@ internal static class RecordOptions
         return option;
     }
 
-    public static PartFormat Read(string? format) => format is null ? PartFormat.Automatic : Enum.Parse<PartFormat>(format, ignoreCase: true);
+    public static PartFormat ParseFormat(string? format) => format is null ? PartFormat.Automatic : Enum.Parse<PartFormat>(format, ignoreCase: true);
 
     /// <param name="registry">The command's <see cref="Registry"/>.</param>
     /// <exception cref="CommandException">The URL or a setting is invalid.</exception>
-    public static SchemaRegistryClient Connect(Session session, Option<string?> registry)
+    public static SchemaRegistryClient ConnectToRegistry(Session session, Option<string?> registry)
     {
         var urls = session.Get(registry) ?? session.Settings.Registry ?? Service.Registry.Address;
         var login = session.Settings.Services;
@@ -48,7 +48,7 @@ internal static class RecordOptions
     }
 
     /// <summary>A record on one line, for people.</summary>
-    public static string Line(ShownRecord record) => SafeText.Line(string.Create(
+    public static string FormatLine(ShownRecord record) => SafeText.Line(string.Create(
         System.Globalization.CultureInfo.InvariantCulture,
         $"{record.Time.UtcDateTime:yyyy-MM-dd HH:mm:ss.fff}Z  {record.Partition}:{record.Offset}  {record.Key?.Text ?? "-"}  "
             + $"{record.Meaning ?? record.Damage ?? record.Value?.Text ?? "-"}"));

@@ -10,7 +10,7 @@ internal sealed class RecordOutput(Terminal terminal, bool isJson, bool valuesOn
     private const int MaxWarnings = 5;
 
     private readonly HashSet<string> _warnings = [];
-    private Stream? _bytes;
+    private Stream? _binaryOutput;
 
     /// <summary>How many batches were reported as damaged instead of being printed.</summary>
     public int DamagedBatches { get; private set; }
@@ -24,15 +24,15 @@ internal sealed class RecordOutput(Terminal terminal, bool isJson, bool valuesOn
             return;
         }
 
-        Warn(record.Key);
-        Warn(record.Value);
+        WarnIfUndecoded(record.Key);
+        WarnIfUndecoded(record.Value);
         if (isJson)
         {
             terminal.Output.WriteLine(RecordExport.JsonLine(record));
         }
         else if (!valuesOnly)
         {
-            terminal.Output.WriteLine(RecordOptions.Line(record));
+            terminal.Output.WriteLine(RecordOptions.FormatLine(record));
         }
         else if (terminal.OpenBytes is not { } open)
         {
@@ -41,9 +41,9 @@ internal sealed class RecordOutput(Terminal terminal, bool isJson, bool valuesOn
         else if (keepsBytes && record.Value is { Format: PartFormat.Hex, Text: var hex })
         {
             terminal.Output.Flush();
-            _bytes ??= open();
-            _bytes.Write([.. Convert.FromHexString(hex), (byte)'\n']);
-            _bytes.Flush();
+            _binaryOutput ??= open();
+            _binaryOutput.Write([.. Convert.FromHexString(hex), (byte)'\n']);
+            _binaryOutput.Flush();
         }
         else
         {
@@ -51,9 +51,9 @@ internal sealed class RecordOutput(Terminal terminal, bool isJson, bool valuesOn
         }
     }
 
-    public void Dispose() => _bytes?.Dispose();
+    public void Dispose() => _binaryOutput?.Dispose();
 
-    private void Warn(ShownPart? part)
+    private void WarnIfUndecoded(ShownPart? part)
     {
         if (part is not { SchemaId: not null, Problem: { } problem } || _warnings.Count >= MaxWarnings)
         {

@@ -6,9 +6,9 @@ namespace Milena.Cli.Records;
 internal sealed class SentRecords
 {
     /// <summary>More would only use memory: the producer itself limits the records in flight.</summary>
-    private const int MaxOpen = 50_000;
+    private const int MaxPending = 50_000;
 
-    private readonly Queue<(long Line, Task<RecordPosition> Writing)> _open = new();
+    private readonly Queue<(long Line, Task<RecordPosition> Writing)> _pending = new();
 
     /// <summary>How many records the cluster has acknowledged.</summary>
     public long Written { get; private set; }
@@ -21,27 +21,27 @@ internal sealed class SentRecords
 
     public async ValueTask AddAsync(long line, Task<RecordPosition> writing)
     {
-        _open.Enqueue((line, writing));
-        while (_open.Count > MaxOpen || IsOldestCompleted())
+        _pending.Enqueue((line, writing));
+        while (_pending.Count > MaxPending || IsOldestCompleted())
         {
-            await SettleFirstAsync().ConfigureAwait(false);
+            await WaitForOldestAsync().ConfigureAwait(false);
         }
     }
 
     /// <summary>Completes when each record is written or refused.</summary>
-    public async Task SettleAsync()
+    public async Task WaitForAllAsync()
     {
-        while (_open.Count > 0)
+        while (_pending.Count > 0)
         {
-            await SettleFirstAsync().ConfigureAwait(false);
+            await WaitForOldestAsync().ConfigureAwait(false);
         }
     }
 
-    private bool IsOldestCompleted() => _open.TryPeek(out var oldest) && oldest.Writing.IsCompleted;
+    private bool IsOldestCompleted() => _pending.TryPeek(out var oldest) && oldest.Writing.IsCompleted;
 
-    private async Task SettleFirstAsync()
+    private async Task WaitForOldestAsync()
     {
-        var (line, writing) = _open.Dequeue();
+        var (line, writing) = _pending.Dequeue();
         try
         {
             await writing.ConfigureAwait(false);

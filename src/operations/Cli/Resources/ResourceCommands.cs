@@ -16,7 +16,7 @@ internal static class ResourceCommands
     private const int MaxKeptShown = 5;
 
     /// <summary>How long the nodes may take to hear of the changes.</summary>
-    private static readonly TimeSpan Settling = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan PropagationTimeout = TimeSpan.FromSeconds(15);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
@@ -26,14 +26,14 @@ internal static class ResourceCommands
         var exitCode = new Option<bool>("--exit-code") { Description = $"end with {ExitCodes.Differs} if something would change" };
         return new ClusterCommand("plan", "show what it takes to give a cluster the resources of a file", session => options.RunAsync(session, run =>
         {
-            Show(session, run.Plan.Changes);
+            PrintChanges(session, run.Plan.Changes);
             if (run.Plan.Changes.Count == 0)
             {
-                Print(session, "Nothing would change.");
+                PrintUnlessJson(session, "Nothing would change.");
                 return Task.FromResult(ExitCodes.Success);
             }
 
-            Print(session, $"The plan: {Summary(run.Plan.Changes)}.");
+            PrintUnlessJson(session, $"The plan: {SummarizeChanges(run.Plan.Changes)}.");
             return Task.FromResult(session.Get(exitCode) ? ExitCodes.Differs : ExitCodes.Success);
         }), "It changes nothing, and ends with 1 if the file asks for something that cannot be done. 'milena export' shows what a file looks like.")
         { options.File, options.All, exitCode };
@@ -46,7 +46,7 @@ internal static class ResourceCommands
         return new ClusterCommand(
             "apply",
             "give a cluster the topics, ACLs, schemas and other resources of a file",
-            session => options.RunAsync(session, run => ApplyAsync(session, run, yes)),
+            session => options.RunAsync(session, run => ApplyPlanAsync(session, run, yes)),
             "It checks everything first, as 'milena plan' does, and asks before it deletes anything or lets brokers delete records.")
         { options.File, options.All, yes };
     }
@@ -74,7 +74,7 @@ internal static class ResourceCommands
             var secrets = new Secrets();
             foreach (var kind in kinds)
             {
-                var service = ServiceOf(kind);
+                var service = FindServiceForSection(kind);
                 var isOptional = service is not null && !session.Has(only) && !connections.IsNamed(service);
                 try
                 {
@@ -86,7 +86,7 @@ internal static class ResourceCommands
                 }
                 catch (Exception e) when (IsServerError(e))
                 {
-                    throw Failure($"The section '{kind}' cannot be read: ", e, secrets, " --only leaves sections out.");
+                    throw CreateRedactedError($"The section '{kind}' cannot be read: ", e, secrets, " --only leaves sections out.");
                 }
             }
 
@@ -94,7 +94,7 @@ internal static class ResourceCommands
         }, "It writes YAML to standard output, with the name of a variable in place of each secret.") { only, services.All };
     }
 
-    private static Service? ServiceOf(string kind) => kind switch
+    private static Service? FindServiceForSection(string kind) => kind switch
     {
         "schemas" => Service.Registry,
         "connectors" => Service.Connect,
@@ -102,19 +102,19 @@ internal static class ResourceCommands
         _ => null,
     };
 
-    private static async Task<int> ApplyAsync(Session session, FileRun run, Option<bool> yes)
+    private static async Task<int> ApplyPlanAsync(Session session, FileRun run, Option<bool> yes)
     {
         var changes = run.Plan.Changes;
         if (changes.Count == 0)
         {
-            Print(session, "Nothing has to change.");
+            PrintUnlessJson(session, "Nothing has to change.");
             return ExitCodes.Success;
         }
 
         var losses = changes.Where(change => change.Loss is not null).ToList();
         if (losses.Count > 0 && !session.Get(yes))
         {
-            session.Warn(losses.Select(change => $"{WordOf(change)} {change.Title}: {change.Loss}"));
+            session.Warn(losses.Select(change => $"{FormatAction(change)} {change.Title}: {change.Loss}"));
             session.Confirm(yes, "This cannot be undone.");
         }
 
@@ -134,19 +134,19 @@ internal static class ResourceCommands
             }
             catch (Exception e) when (IsServerError(e))
             {
-                throw Failure($"Cannot {WordOf(change)} {change.Title}: ", e, run.Secrets, progressNote);
+                throw CreateRedactedError($"Cannot {FormatAction(change)} {change.Title}: ", e, run.Secrets, progressNote);
             }
 
-            Show(session, [change]);
+            PrintChanges(session, [change]);
         }
 
-        await SettleAsync(session, run, stopped);
-        Print(session, $"Applied: {Summary(changes)}.");
+        await WaitForPropagationAsync(session, run, stopped);
+        PrintUnlessJson(session, $"Applied: {SummarizeChanges(changes)}.");
         return ExitCodes.Success;
     }
 
     /// <summary>Waits until the servers report the changes, so that the next command finds them.</summary>
-    private static async Task SettleAsync(Session session, FileRun run, CancellationToken stopped)
+    private static async Task WaitForPropagationAsync(Session session, FileRun run, CancellationToken stopped)
     {
         var waited = Stopwatch.StartNew();
         while (!stopped.IsCancellationRequested)
@@ -166,7 +166,7 @@ internal static class ResourceCommands
                 return;
             }
 
-            if (waited.Elapsed > Settling)
+            if (waited.Elapsed > PropagationTimeout)
             {
                 session.Warn([$"All changes were accepted, but the cluster does not report them as the file has them: {pendingChanges}"]);
                 return;
@@ -176,25 +176,25 @@ internal static class ResourceCommands
         }
     }
 
-    private static void Show(Session session, IEnumerable<ResourceChange> changes)
+    private static void PrintChanges(Session session, IEnumerable<ResourceChange> changes)
     {
         foreach (var change in changes)
         {
-            session.Output.Done(
+            session.Output.WriteResult(
                 $"{"+~-"[(int)change.Action]} {change.Title}",
-                ("action", WordOf(change)),
+                ("action", FormatAction(change)),
                 ("kind", change.Kind),
                 ("name", change.Name),
                 ("details", change.Details),
                 ("loss", change.Loss));
             foreach (var detail in change.Details)
             {
-                Print(session, $"    {detail}");
+                PrintUnlessJson(session, $"    {detail}");
             }
 
             if (change.Loss is not null)
             {
-                Print(session, $"    ! {change.Loss}");
+                PrintUnlessJson(session, $"    ! {change.Loss}");
             }
         }
 
@@ -202,17 +202,17 @@ internal static class ResourceCommands
     }
 
     /// <summary>A sentence for people. JSON has only the changes.</summary>
-    private static void Print(Session session, string sentence)
+    private static void PrintUnlessJson(Session session, string sentence)
     {
         if (!session.Output.IsJson)
         {
-            session.Output.Done(sentence);
+            session.Output.WriteResult(sentence);
         }
     }
 
-    private static string WordOf(ResourceChange change) => change.Action.ToString().ToLowerInvariant();
+    private static string FormatAction(ResourceChange change) => change.Action.ToString().ToLowerInvariant();
 
-    private static string Summary(IEnumerable<ResourceChange> changes)
+    private static string SummarizeChanges(IEnumerable<ResourceChange> changes)
     {
         string[] nounsByAction = ["addition", "update", "deletion"];
         var counts = changes.CountBy(change => change.Action)
@@ -221,9 +221,9 @@ internal static class ResourceCommands
         return string.Join(", ", counts);
     }
 
-    private static bool IsServerError(Exception error) => error is ClientException || ServiceConnections.IsOfService(error);
+    private static bool IsServerError(Exception error) => error is ClientException || ServiceConnections.IsServiceError(error);
 
-    private static CommandException Failure(string prefix, Exception error, Secrets secrets, string suffix = "")
+    private static CommandException CreateRedactedError(string prefix, Exception error, Secrets secrets, string suffix = "")
     {
         var reason = error is ClientException rejection ? ErrorText.Of(rejection) : error.Message;
         var isUnreachable = ServiceConnections.IsUnreachable(error)
@@ -274,7 +274,7 @@ internal static class ResourceCommands
             }
             catch (Exception e) when (IsServerError(e))
             {
-                throw Failure("The resources cannot be read: ", e, secrets);
+                throw CreateRedactedError("The resources cannot be read: ", e, secrets);
             }
 
             session.Warn(plan.Notes);

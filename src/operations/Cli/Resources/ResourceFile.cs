@@ -36,7 +36,7 @@ internal sealed class ResourceFile
     public static ResourceSet Read(string path)
     {
         var file = new ResourceFile(path);
-        var set = file.Try(() => file.SetOf(UserFiles.Read(path, YamlValue.Parse)));
+        var set = file.ReadOrRecordError(() => file.ReadResourceSet(UserFiles.Read(path, YamlValue.Parse)));
         if (file._errors.Count != 0)
         {
             var lines = file._errors.OrderBy(mistake => mistake.Line)
@@ -48,36 +48,36 @@ internal sealed class ResourceFile
         return set!;
     }
 
-    private static T? Optional<T>(Dictionary<string, YamlValue> fields, string key, Func<YamlValue, T> read) =>
+    private static T? ReadOptional<T>(Dictionary<string, YamlValue> fields, string key, Func<YamlValue, T> read) =>
         fields.TryGetValue(key, out var value) ? read(value) : default;
 
-    private static YamlValue Required(YamlValue owner, Dictionary<string, YamlValue> fields, string key) =>
-        fields.GetValueOrDefault(key) ?? throw owner.Mistake($"The key '{key}' is missing.");
+    private static YamlValue GetRequired(YamlValue owner, Dictionary<string, YamlValue> fields, string key) =>
+        fields.GetValueOrDefault(key) ?? throw owner.CreateError($"The key '{key}' is missing.");
 
-    private static string NameIn(YamlValue value)
+    private static string ReadName(YamlValue value)
     {
         if (value.Text.Length <= 0)
         {
-            throw value.Mistake($"'{value.Name}' is empty.");
+            throw value.CreateError($"'{value.Name}' is empty.");
         }
 
         return value.Text;
     }
 
-    private static bool Flag(YamlValue value) => value.OneOf("true", "false") == "true";
+    private static bool ReadBoolean(YamlValue value) => value.OneOf("true", "false") == "true";
 
-    private static string Compatibility(YamlValue value) => value.OneOf(RegistrySetting.Compatibility.Values);
+    private static string ReadCompatibility(YamlValue value) => value.OneOf(RegistrySetting.Compatibility.Values);
 
-    private static List<RuleResource> RulesOf(YamlValue rule)
+    private static List<RuleResource> ReadAcls(YamlValue rule)
     {
         var fields = rule.Fields(["user", "allow", "deny", .. RuleKeys.Keys, "cluster", "prefixed", "host"]);
         if (fields.ContainsKey("allow") == fields.ContainsKey("deny"))
         {
-            throw rule.Mistake("An ACL has either 'allow' or 'deny'.");
+            throw rule.CreateError("An ACL has either 'allow' or 'deny'.");
         }
 
-        var user = NameIn(Required(rule, fields, "user"));
-        var host = Optional(fields, "host", NameIn) ?? "*";
+        var user = ReadName(GetRequired(rule, fields, "user"));
+        var host = ReadOptional(fields, "host", ReadName) ?? "*";
         var allows = fields.ContainsKey("allow");
         var permission = allows ? AclPermission.Allow : AclPermission.Deny;
         var operations = allows ? fields["allow"] : fields["deny"];
@@ -86,8 +86,8 @@ internal sealed class ResourceFile
             Topics = ReadNames("topics"),
             Groups = ReadNames("groups"),
             TransactionalIds = ReadNames("transactional-ids"),
-            IncludesCluster = Optional(fields, "cluster", Flag),
-            ArePrefixes = Optional(fields, "prefixed", Flag),
+            IncludesCluster = ReadOptional(fields, "cluster", ReadBoolean),
+            ArePrefixes = ReadOptional(fields, "prefixed", ReadBoolean),
         };
 
         // A scope has no tokens and users. Their ACLs are those that groups of these names would get.
@@ -110,7 +110,7 @@ internal sealed class ResourceFile
 
         return [.. acls.Select(acl => new RuleResource(acl, rule.Line))];
 
-        List<string> ReadNames(string key) => Optional(fields, key, names => names.Items.Select(NameIn).ToList()) ?? [];
+        List<string> ReadNames(string key) => ReadOptional(fields, key, names => names.Items.Select(ReadName).ToList()) ?? [];
 
         IReadOnlyList<AclRule> CreateAcls(AccessScope aclScope)
         {
@@ -120,19 +120,19 @@ internal sealed class ResourceFile
             }
             catch (FormatException e)
             {
-                throw operations.Mistake(e.Message);
+                throw operations.CreateError(e.Message);
             }
         }
     }
 
-    private static QuotaResource QuotaOf(YamlValue quota)
+    private static QuotaResource ReadQuota(YamlValue quota)
     {
         var fields = quota.Fields("user", "client-id", "ip", "limits");
-        var entity = new QuotaEntity(Optional(fields, "user", NameIn), Optional(fields, "client-id", NameIn), Optional(fields, "ip", NameIn));
-        var limits = Required(quota, fields, "limits").Fields(AccessAdministration.QuotasOf(entity));
+        var entity = new QuotaEntity(ReadOptional(fields, "user", ReadName), ReadOptional(fields, "client-id", ReadName), ReadOptional(fields, "ip", ReadName));
+        var limits = GetRequired(quota, fields, "limits").Fields(AccessAdministration.QuotasOf(entity));
         if (entity == new QuotaEntity())
         {
-            throw quota.Mistake("Say whose quota it is: user, client-id, both, or ip.");
+            throw quota.CreateError("Say whose quota it is: user, client-id, both, or ip.");
         }
 
         return new(entity, limits.ToDictionary(limit => limit.Key, limit => ReadNumber(limit.Value)), quota.Line);
@@ -141,51 +141,51 @@ internal sealed class ResourceFile
         {
             if (!double.TryParse(value.Text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) || !double.IsFinite(number))
             {
-                throw value.Mistake($"'{value.Name}' is a number.");
+                throw value.CreateError($"'{value.Name}' is a number.");
             }
 
             return number;
         }
     }
 
-    private static SchemaLink LinkOf(YamlValue link)
+    private static SchemaLink ReadSchemaReference(YamlValue link)
     {
         var fields = link.Fields("name", "subject", "version");
-        return new(NameIn(Required(link, fields, "name")), NameIn(Required(link, fields, "subject")), fields.GetValueOrDefault("version")?.Count);
+        return new(ReadName(GetRequired(link, fields, "name")), ReadName(GetRequired(link, fields, "subject")), fields.GetValueOrDefault("version")?.Count);
     }
 
-    private ResourceSet SetOf(YamlValue root)
+    private ResourceSet ReadResourceSet(YamlValue root)
     {
         if (!root.IsMap)
         {
-            throw root.Mistake("The file has no section, such as 'topics:'.");
+            throw root.CreateError("The file has no section, such as 'topics:'.");
         }
 
         var fields = root.Fields([.. ResourceServers.Kinds, "registry"]);
         var set = new ResourceSet
         {
-            Cluster = ReadSection("cluster", cluster => new SettingsResource("", SettingsOf(cluster.Fields("settings")), cluster.Line)),
-            Topics = ReadMapSection("topics", TopicOf),
-            Groups = ReadMapSection("groups", group => new SettingsResource(group.Name, SettingsOf(group.Fields("settings")), group.Line)),
-            Users = ReadMapSection("users", UserOf),
-            Rules = ReadListSection("rules", RulesOf)?.SelectMany(rules => rules).ToList(),
-            Quotas = ReadListSection("quotas", QuotaOf),
-            Compatibility = ReadSection("registry", registry => Optional(registry.Fields("compatibility"), "compatibility", Compatibility)),
-            Schemas = ReadMapSection("schemas", SubjectOf),
-            Connectors = ReadMapSection("connectors", ConnectorOf),
-            Sql = ReadSection("sql", sql => (sql.IsMap ? [sql] : sql.Items).SelectMany(StatementsOf).ToList()),
+            Cluster = ReadSection("cluster", cluster => new SettingsResource("", ReadSettings(cluster.Fields("settings")), cluster.Line)),
+            Topics = ReadMapSection("topics", ReadTopic),
+            Groups = ReadMapSection("groups", group => new SettingsResource(group.Name, ReadSettings(group.Fields("settings")), group.Line)),
+            Users = ReadMapSection("users", ReadUser),
+            Rules = ReadListSection("rules", ReadAcls)?.SelectMany(rules => rules).ToList(),
+            Quotas = ReadListSection("quotas", ReadQuota),
+            Compatibility = ReadSection("registry", registry => ReadOptional(registry.Fields("compatibility"), "compatibility", ReadCompatibility)),
+            Schemas = ReadMapSection("schemas", ReadSubject),
+            Connectors = ReadMapSection("connectors", ReadConnector),
+            Sql = ReadSection("sql", sql => (sql.IsMap ? [sql] : sql.Items).SelectMany(ReadStatements).ToList()),
         };
         ReportDuplicateQuotas(set.Quotas ?? []);
         return set;
 
         T? ReadSection<T>(string key, Func<YamlValue, T?> read)
-            where T : class => Try(() => Optional(fields, key, read));
+            where T : class => ReadOrRecordError(() => ReadOptional(fields, key, read));
 
         List<T>? ReadMapSection<T>(string key, Func<YamlValue, T> read)
             where T : class => ReadSection(key, section => ReadEntries(section, read));
 
         List<T>? ReadListSection<T>(string key, Func<YamlValue, T> read)
-            where T : class => ReadSection(key, section => Each(section.Items, read));
+            where T : class => ReadSection(key, section => ReadEach(section.Items, read));
     }
 
     private void ReportDuplicateQuotas(IEnumerable<QuotaResource> quotas)
@@ -203,22 +203,22 @@ internal sealed class ResourceFile
     private List<T> ReadEntries<T>(YamlValue map, Func<YamlValue, T> read)
         where T : class
     {
-        return Each(map.Entries.Select(entry => entry.Value), value =>
+        return ReadEach(map.Entries.Select(entry => entry.Value), value =>
         {
             if (value.Name.Length == 0)
             {
-                throw value.Mistake("The name is empty.");
+                throw value.CreateError("The name is empty.");
             }
 
             return read(value);
         });
     }
 
-    private List<T> Each<T>(IEnumerable<YamlValue> values, Func<YamlValue, T> read)
-        where T : class => [.. values.Select(value => Try(() => read(value))).OfType<T>()];
+    private List<T> ReadEach<T>(IEnumerable<YamlValue> values, Func<YamlValue, T> read)
+        where T : class => [.. values.Select(value => ReadOrRecordError(() => read(value))).OfType<T>()];
 
     /// <summary>Notes a mistake and goes on, so that one run shows the mistakes of all resources.</summary>
-    private T? Try<T>(Func<T?> read)
+    private T? ReadOrRecordError<T>(Func<T?> read)
         where T : class
     {
         try
@@ -232,38 +232,38 @@ internal sealed class ResourceFile
         }
     }
 
-    private TopicResource TopicOf(YamlValue topic)
+    private TopicResource ReadTopic(YamlValue topic)
     {
         var fields = topic.Fields("partitions", "replicas", "settings");
         var partitions = fields.GetValueOrDefault("partitions")?.Count;
         var replicas = fields.GetValueOrDefault("replicas")?.Count;
         if (!TopicNames.TryValidate(topic.Name, out var reason))
         {
-            throw topic.Mistake($"{reason}");
+            throw topic.CreateError($"{reason}");
         }
 
         if (replicas > short.MaxValue)
         {
-            throw fields["replicas"].Mistake($"'replicas' is at most {short.MaxValue}.");
+            throw fields["replicas"].CreateError($"'replicas' is at most {short.MaxValue}.");
         }
 
-        return new(topic.Name, partitions, replicas, SettingsOf(fields), topic.Line);
+        return new(topic.Name, partitions, replicas, ReadSettings(fields), topic.Line);
     }
 
-    private UserResource UserOf(YamlValue user)
+    private UserResource ReadUser(YamlValue user)
     {
         var fields = user.Fields("password", "mechanisms");
-        var password = GivenOf(Required(user, fields, "password"));
+        var password = ResolveValue(GetRequired(user, fields, "password"));
         string[] supportedNames = [.. AccessAdministration.Mechanisms.Select(AccessAdministration.NameOf)];
-        var names = Optional(fields, "mechanisms", list => list.Items.Select(item => item.OneOf(supportedNames)).ToList());
+        var names = ReadOptional(fields, "mechanisms", list => list.Items.Select(item => item.OneOf(supportedNames)).ToList());
         if (password.Source is null)
         {
-            throw fields["password"].Mistake("A password does not stand in the file. Write {env: NAME} or {file: PATH}.");
+            throw fields["password"].CreateError("A password does not stand in the file. Write {env: NAME} or {file: PATH}.");
         }
 
         if (names is [])
         {
-            throw fields["mechanisms"].Mistake("A user needs a mechanism.");
+            throw fields["mechanisms"].CreateError("A user needs a mechanism.");
         }
 
         var mechanisms = AccessAdministration.Mechanisms
@@ -271,22 +271,22 @@ internal sealed class ResourceFile
         return new(user.Name, password, [.. mechanisms], user.Line);
     }
 
-    private SubjectResource SubjectOf(YamlValue subject)
+    private SubjectResource ReadSubject(YamlValue subject)
     {
         var fields = subject.Fields(["compatibility", "versions", .. SchemaKeys]);
         if (fields.ContainsKey("versions") && fields.Values.FirstOrDefault(value => SchemaKeys.Contains(value.Name)) is { } misplaced)
         {
-            throw misplaced.Mistake($"'{misplaced.Name}' belongs into each of the versions.");
+            throw misplaced.CreateError($"'{misplaced.Name}' belongs into each of the versions.");
         }
 
         List<SchemaResource> versions = [];
         if (fields.TryGetValue("versions", out var list))
         {
-            versions.AddRange(list.Items.Select(version => SchemaOf(version, version.Fields(["version", .. SchemaKeys]))));
+            versions.AddRange(list.Items.Select(version => ReadSchema(version, version.Fields(["version", .. SchemaKeys]))));
         }
         else if (SchemaKeys.Any(fields.ContainsKey))
         {
-            versions.Add(SchemaOf(subject, fields));
+            versions.Add(ReadSchema(subject, fields));
         }
 
         var numbered = versions.FindAll(version => version.Number is not null);
@@ -298,21 +298,21 @@ internal sealed class ResourceFile
             }
         }
 
-        return new(subject.Name, Optional(fields, "compatibility", Compatibility), versions, subject.Line);
+        return new(subject.Name, ReadOptional(fields, "compatibility", ReadCompatibility), versions, subject.Line);
     }
 
-    private SchemaResource SchemaOf(YamlValue schema, Dictionary<string, YamlValue> fields)
+    private SchemaResource ReadSchema(YamlValue schema, Dictionary<string, YamlValue> fields)
     {
-        var format = Optional(fields, "type", type => type.OneOf("AVRO", "JSON", "PROTOBUF")) ?? "AVRO";
-        var definition = Required(schema, fields, "schema");
+        var format = ReadOptional(fields, "type", type => type.OneOf("AVRO", "JSON", "PROTOBUF")) ?? "AVRO";
+        var definition = GetRequired(schema, fields, "schema");
         return new(
             fields.GetValueOrDefault("version")?.Count,
             format,
             // JSON that a comment has cut short is invalid, and the registry refuses it.
-            format == "PROTOBUF" ? CodeOf(definition, Comments.Json) : TextOf(definition),
-            Optional(fields, "references", links => links.Items.Select(LinkOf).ToList()) ?? [],
-            Optional(fields, "metadata", ReadJsonObject),
-            Optional(fields, "rule-set", ReadJsonObject),
+            format == "PROTOBUF" ? ReadCode(definition, Comments.Json) : ReadTextOrFile(definition),
+            ReadOptional(fields, "references", links => links.Items.Select(ReadSchemaReference).ToList()) ?? [],
+            ReadOptional(fields, "metadata", ReadJsonObject),
+            ReadOptional(fields, "rule-set", ReadJsonObject),
             schema.Line);
     }
 
@@ -324,19 +324,19 @@ internal sealed class ResourceFile
         if (isVariable)
         {
             // Without the whole object, the version cannot be distinguished from others.
-            var variable = GivenOf(value);
-            text = variable.Text ?? throw value.Mistake($"'{value.Name}' is needed, and {variable.Source} does not exist.");
+            var variable = ResolveValue(value);
+            text = variable.Text ?? throw value.CreateError($"'{value.Name}' is needed, and {variable.Source} does not exist.");
         }
         else
         {
-            text = TextOf(value);
+            text = ReadTextOrFile(value);
         }
 
         try
         {
             if (JsonNode.Parse(text, documentOptions: new() { AllowDuplicateProperties = false }) is not JsonObject json)
             {
-                throw value.Mistake($"'{value.Name}' is the text of a JSON object.");
+                throw value.CreateError($"'{value.Name}' is the text of a JSON object.");
             }
 
             return json.ToJsonString();
@@ -344,39 +344,39 @@ internal sealed class ResourceFile
         catch (JsonException e)
         {
             var ending = isVariable ? "." : $": {TextPlace.ReasonOf(e)}";
-            throw value.Mistake($"'{value.Name}' is no JSON{ending}");
+            throw value.CreateError($"'{value.Name}' is no JSON{ending}");
         }
     }
 
-    private ConnectorResource ConnectorOf(YamlValue connector)
+    private ConnectorResource ReadConnector(YamlValue connector)
     {
         var fields = connector.Fields("state", "settings");
-        var settings = SettingsOf(fields);
+        var settings = ReadSettings(fields);
         if (settings.Remove("name", out var name) && name.Text != connector.Name)
         {
-            throw connector.Mistake("The setting 'name' differs from the connector's name. Leave it out.");
+            throw connector.CreateError("The setting 'name' differs from the connector's name. Leave it out.");
         }
 
         return new(
             connector.Name,
-            Optional(fields, "state", state => state.OneOf("running", "paused", "stopped").ToUpperInvariant()),
+            ReadOptional(fields, "state", state => state.OneOf("running", "paused", "stopped").ToUpperInvariant()),
             settings,
             connector.Line);
     }
 
-    private IEnumerable<SqlResource> StatementsOf(YamlValue script)
+    private IEnumerable<SqlResource> ReadStatements(YamlValue script)
     {
-        var text = CodeOf(script, Comments.Sql);
+        var text = ReadCode(script, Comments.Sql);
         return SqlScript.Split(text).Select(statement => new SqlResource(statement.Text, GetLine(statement.Start)));
 
         // A map names another file, whose statements all get the line of that map.
         int GetLine(int position) => script.IsMap ? script.Line : script.TextLine + TextPlace.Of(text, position).Line - 1;
     }
 
-    private Dictionary<string, Given> SettingsOf(Dictionary<string, YamlValue> fields) =>
-        Optional(fields, "settings", settings => settings.Entries.ToDictionary(entry => entry.Key, entry => GivenOf(entry.Value))) ?? [];
+    private Dictionary<string, Given> ReadSettings(Dictionary<string, YamlValue> fields) =>
+        ReadOptional(fields, "settings", settings => settings.Entries.ToDictionary(entry => entry.Key, entry => ResolveValue(entry.Value))) ?? [];
 
-    private Given GivenOf(YamlValue value)
+    private Given ResolveValue(YamlValue value)
     {
         if (!value.IsMap)
         {
@@ -384,30 +384,30 @@ internal sealed class ResourceFile
         }
 
         // A CI pipeline passes a missing secret as an empty variable, which would overwrite the cluster's secret.
-        var resolved = LookUp(value);
+        var resolved = ReadVariableOrFile(value);
         if (resolved.Text is "")
         {
-            throw value.Mistake($"'{value.Name}' comes from {resolved.Source}, which is empty.");
+            throw value.CreateError($"'{value.Name}' comes from {resolved.Source}, which is empty.");
         }
 
         return resolved;
     }
 
-    private Given LookUp(YamlValue value) => value.Entries switch
+    private Given ReadVariableOrFile(YamlValue value) => value.Entries switch
     {
-        [("env", var name)] => new(Environment.GetEnvironmentVariable(NameIn(name)), $"the variable {name.Text}"),
+        [("env", var name)] => new(Environment.GetEnvironmentVariable(ReadName(name)), $"the variable {name.Text}"),
         // Editors and echo end a file with a line break that is not meant.
         [("file", var path)] => new(ReadFile(path)?.TrimEnd('\r', '\n'), $"the file {path.Text}"),
-        _ => throw value.Mistake($"'{value.Name}' takes one value, {{env: NAME}} or {{file: PATH}}. Put a value that begins with {{ in quotes."),
+        _ => throw value.CreateError($"'{value.Name}' takes one value, {{env: NAME}} or {{file: PATH}}. Put a value that begins with {{ in quotes."),
     };
 
     /// <summary>Reads code, and rejects it if YAML's line folding has joined later lines to a line comment.</summary>
-    private string CodeOf(YamlValue value, Comments comments)
+    private string ReadCode(YamlValue value, Comments comments)
     {
-        var text = TextFile.WithLineFeeds(TextOf(value));
+        var text = TextFile.WithLineFeeds(ReadTextOrFile(value));
         if (!value.IsMap && !StripCommentsAndSpace(text).SequenceEqual(StripCommentsAndSpace(TextFile.WithLineFeeds(value.UnfoldedText))))
         {
-            throw value.Mistake($"YAML joins the lines of '{value.Name}', so that a comment hides the lines after it. Write '{value.Name}: |'.");
+            throw value.CreateError($"YAML joins the lines of '{value.Name}', so that a comment hides the lines after it. Write '{value.Name}: |'.");
         }
 
         return text;
@@ -416,7 +416,7 @@ internal sealed class ResourceFile
     }
 
     /// <summary>A schema or a script. These are printed and stored, so they do not come from variables.</summary>
-    private string TextOf(YamlValue value)
+    private string ReadTextOrFile(YamlValue value)
     {
         if (!value.IsMap)
         {
@@ -425,10 +425,10 @@ internal sealed class ResourceFile
 
         if (value.Entries is not [("file", var path)])
         {
-            throw value.Mistake($"'{value.Name}' takes text or {{file: PATH}}. Put JSON in quotes, or on the lines below a |.");
+            throw value.CreateError($"'{value.Name}' takes text or {{file: PATH}}. Put JSON in quotes, or on the lines below a |.");
         }
 
-        return ReadFile(path) ?? throw path.Mistake($"The file {path.Text} does not exist.");
+        return ReadFile(path) ?? throw path.CreateError($"The file {path.Text} does not exist.");
     }
 
     /// <returns>Null if there is no such file.</returns>
@@ -436,10 +436,10 @@ internal sealed class ResourceFile
     {
         try
         {
-            var text = TextFile.DecodeUnicode(File.ReadAllBytes(Path.Combine(_folder, NameIn(path))), null, out var invalidLine);
+            var text = TextFile.DecodeUnicode(File.ReadAllBytes(Path.Combine(_folder, ReadName(path))), null, out var invalidLine);
             if (invalidLine is not null)
             {
-                throw path.Mistake($"Line {invalidLine} of {path.Text} is not in UTF-8. Save it as UTF-8.");
+                throw path.CreateError($"Line {invalidLine} of {path.Text} is not in UTF-8. Save it as UTF-8.");
             }
 
             return text;
@@ -450,7 +450,7 @@ internal sealed class ResourceFile
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            throw path.Mistake($"The file {path.Text} cannot be read: {e.Message}");
+            throw path.CreateError($"The file {path.Text} cannot be read: {e.Message}");
         }
     }
 }

@@ -26,25 +26,25 @@ internal sealed partial class ResourceWriter
         var writer = new ResourceWriter(text);
         writer._emitter.Emit(new StreamStart());
         writer._emitter.Emit(new DocumentStart());
-        writer.Emit(writer.MapOf(set));
+        writer.EmitValue(writer.ResourcesToMap(set));
         writer._emitter.Emit(new DocumentEnd(isImplicit: true));
         writer._emitter.Emit(new StreamEnd());
         return text.ToString();
     }
 
-    private static Map? Named<T>(IEnumerable<T>? items, Func<T, string> name, Func<T, object> value)
+    private static Map? ToMapOrNull<T>(IEnumerable<T>? items, Func<T, string> name, Func<T, object> value)
     {
         var map = items?.Select(item => (name(item), (object?)value(item))).ToList();
         return map is { Count: > 0 } ? map : null;
     }
 
-    private static List<object>? Listed<T>(IEnumerable<T>? items, Func<T, object> value)
+    private static List<object>? ToListOrNull<T>(IEnumerable<T>? items, Func<T, object> value)
     {
         var list = items?.Select(value).ToList();
         return list is { Count: > 0 } ? list : null;
     }
 
-    private static Map RuleOf(AclRule rule, IEnumerable<AclOperation> operations)
+    private static Map AclToMap(AclRule rule, IEnumerable<AclOperation> operations)
     {
         Map map =
         [
@@ -74,16 +74,16 @@ internal sealed partial class ResourceWriter
         return map;
     }
 
-    private static Map QuotaOf(QuotaResource quota) =>
+    private static Map QuotaToMap(QuotaResource quota) =>
     [
         ("user", quota.Entity.User),
         ("client-id", quota.Entity.ClientId),
         ("ip", quota.Entity.Ip),
-        ("limits", Named(quota.Limits, limit => limit.Key, limit => limit.Value)),
+        ("limits", ToMapOrNull(quota.Limits, limit => limit.Key, limit => limit.Value)),
     ];
 
     /// <summary>Quotes what other readers of YAML, such as formatters, would take for something else than this text.</summary>
-    private static ScalarStyle StyleOf(string text)
+    private static ScalarStyle ChooseScalarStyle(string text)
     {
         if (Plain().IsMatch(text))
         {
@@ -118,30 +118,30 @@ internal sealed partial class ResourceWriter
     [GeneratedRegex("[^A-Z0-9]+")]
     private static partial Regex NotInVariable();
 
-    private Map MapOf(ResourceSet set)
+    private Map ResourcesToMap(ResourceSet set)
     {
         Map sections = [];
         if (set.Cluster is { Settings.Count: > 0 } cluster)
         {
-            sections.Add(("cluster", new Map { SettingsOf("cluster", cluster.Settings) }));
+            sections.Add(("cluster", new Map { CreateSettingsEntry("cluster", cluster.Settings) }));
         }
 
-        sections.Add(("topics", Named(set.Topics, topic => topic.Name, TopicToMap)));
-        sections.Add(("groups", Named(set.Groups, group => group.Name, GroupToMap)));
-        sections.Add(("users", Named(set.Users, user => user.Name, UserToMap)));
+        sections.Add(("topics", ToMapOrNull(set.Topics, topic => topic.Name, TopicToMap)));
+        sections.Add(("groups", ToMapOrNull(set.Groups, group => group.Name, GroupToMap)));
+        sections.Add(("users", ToMapOrNull(set.Users, user => user.Name, UserToMap)));
 
         // ACLs that differ only in their operation share an entry.
         var operationsByAcl = set.Rules?.GroupBy(
             resource => resource.Rule with { Operation = AclOperation.Any }, resource => resource.Rule.Operation);
-        sections.Add(("rules", Listed(operationsByAcl, operations => RuleOf(operations.Key, operations))));
-        sections.Add(("quotas", Listed(set.Quotas, QuotaOf)));
+        sections.Add(("rules", ToListOrNull(operationsByAcl, operations => AclToMap(operations.Key, operations))));
+        sections.Add(("quotas", ToListOrNull(set.Quotas, QuotaToMap)));
         if (set.Compatibility is not null)
         {
             sections.Add(("registry", new Map { ("compatibility", set.Compatibility) }));
         }
 
-        sections.Add(("schemas", Named(set.Schemas, subject => subject.Name, SubjectToMap)));
-        sections.Add(("connectors", Named(set.Connectors, connector => connector.Name, ConnectorToMap)));
+        sections.Add(("schemas", ToMapOrNull(set.Schemas, subject => subject.Name, SubjectToMap)));
+        sections.Add(("connectors", ToMapOrNull(set.Connectors, connector => connector.Name, ConnectorToMap)));
         if (set.Sql is { Count: > 0 } sql)
         {
             sections.Add(("sql", string.Concat(sql.Select(resource => $"{resource.Statement}\n"))));
@@ -154,45 +154,45 @@ internal sealed partial class ResourceWriter
     [
         ("partitions", topic.Partitions),
         ("replicas", topic.Replicas),
-        SettingsOf($"topic {topic.Name}", topic.Settings),
+        CreateSettingsEntry($"topic {topic.Name}", topic.Settings),
     ];
 
-    private Map GroupToMap(SettingsResource group) => [SettingsOf($"group {group.Name}", group.Settings)];
+    private Map GroupToMap(SettingsResource group) => [CreateSettingsEntry($"group {group.Name}", group.Settings)];
 
     private Map UserToMap(UserResource user) =>
     [
-        ("password", Variable($"user {user.Name} password")),
+        ("password", AllocateVariable($"user {user.Name} password")),
         ("mechanisms", user.Mechanisms.Select(AccessAdministration.NameOf).ToArray()),
     ];
 
     private Map SubjectToMap(SubjectResource subject) =>
     [
         ("compatibility", subject.Compatibility),
-        ("versions", Listed(subject.Versions, version => SchemaOf(subject.Name, version))),
+        ("versions", ToListOrNull(subject.Versions, version => SchemaToMap(subject.Name, version))),
     ];
 
     private Map ConnectorToMap(ConnectorResource connector) =>
     [
         ("state", connector.State?.ToLowerInvariant()),
-        SettingsOf($"connector {connector.Name}", connector.Settings),
+        CreateSettingsEntry($"connector {connector.Name}", connector.Settings),
     ];
 
-    private (string Key, object? Value) SettingsOf(string owner, IReadOnlyDictionary<string, Given> settings) =>
-        ("settings", Named(settings, pair => pair.Key, pair => pair.Value.Text ?? (object)Variable($"{owner} {pair.Key}")));
+    private (string Key, object? Value) CreateSettingsEntry(string owner, IReadOnlyDictionary<string, Given> settings) =>
+        ("settings", ToMapOrNull(settings, pair => pair.Key, pair => pair.Value.Text ?? (object)AllocateVariable($"{owner} {pair.Key}")));
 
-    private Map SchemaOf(string subject, SchemaResource schema) =>
+    private Map SchemaToMap(string subject, SchemaResource schema) =>
     [
         ("version", schema.Number),
         ("type", schema.Type),
         ("schema", SchemaLayout.Format(schema.Type, schema.Text) + "\n"),
-        ("references", Listed(schema.References, link => new Map { ("name", link.Name), ("subject", link.Subject), ("version", link.Version) })),
-        ("metadata", PartOf($"subject {subject} {schema.Number} metadata", schema.Metadata)),
-        ("rule-set", PartOf($"subject {subject} {schema.Number} rule set", schema.RuleSet)),
+        ("references", ToListOrNull(schema.References, link => new Map { ("name", link.Name), ("subject", link.Subject), ("version", link.Version) })),
+        ("metadata", UseVariableIfSecret($"subject {subject} {schema.Number} metadata", schema.Metadata)),
+        ("rule-set", UseVariableIfSecret($"subject {subject} {schema.Number} rule set", schema.RuleSet)),
     ];
 
-    private object? PartOf(string description, string? json) => Secrets.InSchemaPart(json).Any() ? Variable(description) : json;
+    private object? UseVariableIfSecret(string description, string? json) => Secrets.InSchemaPart(json).Any() ? AllocateVariable(description) : json;
 
-    private Map Variable(string description)
+    private Map AllocateVariable(string description)
     {
         var baseName = NotInVariable().Replace(description.ToUpperInvariant(), "_");
         var name = baseName;
@@ -205,7 +205,7 @@ internal sealed partial class ResourceWriter
         return [("env", name)];
     }
 
-    private void Emit(object value)
+    private void EmitValue(object value)
     {
         switch (value)
         {
@@ -215,8 +215,8 @@ internal sealed partial class ResourceWriter
                 _emitter.Emit(new MappingStart(anchor: default, tag: default, isImplicit: true, mapStyle));
                 foreach (var (key, item) in map.Where(entry => entry.Value is not null))
                 {
-                    Emit(key);
-                    Emit(item!);
+                    EmitValue(key);
+                    EmitValue(item!);
                 }
 
                 _emitter.Emit(new MappingEnd());
@@ -224,12 +224,12 @@ internal sealed partial class ResourceWriter
             case IEnumerable<object> list:
                 var listStyle = list is Array ? SequenceStyle.Flow : SequenceStyle.Block;
                 _emitter.Emit(new SequenceStart(anchor: default, tag: default, isImplicit: true, listStyle));
-                list.ToList().ForEach(Emit);
+                list.ToList().ForEach(EmitValue);
                 _emitter.Emit(new SequenceEnd());
                 break;
             default:
                 var text = value is true ? "true" : Convert.ToString(value, CultureInfo.InvariantCulture)!;
-                var style = value is string ? StyleOf(text) : ScalarStyle.Plain;
+                var style = value is string ? ChooseScalarStyle(text) : ScalarStyle.Plain;
                 _emitter.Emit(new Scalar(anchor: default, tag: default, text, style, isPlainImplicit: true, isQuotedImplicit: true));
                 break;
         }

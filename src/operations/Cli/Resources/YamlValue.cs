@@ -19,14 +19,14 @@ internal sealed class YamlValue
     private const int MaxDepth = 32;
     private const string MergeKey = "<<";
 
-    private readonly string _file;
+    private readonly string _fileText;
     private Scalar? _scalar;
     private List<YamlValue>? _items;
     private List<(string Key, YamlValue Value)>? _entries;
 
     private YamlValue(string file, string name, long line)
     {
-        _file = file;
+        _fileText = file;
         Name = name;
         Line = (int)line;
     }
@@ -48,7 +48,7 @@ internal sealed class YamlValue
         {
             if (IsBlank)
             {
-                throw Mistake($"'{Name}' has no value. For an empty one, write ''.");
+                throw CreateError($"'{Name}' has no value. For an empty one, write ''.");
             }
 
             if (_scalar?.Value is { } text)
@@ -57,7 +57,7 @@ internal sealed class YamlValue
             }
 
             var actualKind = IsMap ? "map." : "list. Write a setting's list as a,b.";
-            throw Mistake($"'{Name}' takes one value, not a {actualKind} Put a value with [ or {{ in quotes.");
+            throw CreateError($"'{Name}' takes one value, not a {actualKind} Put a value with [ or {{ in quotes.");
         }
     }
 
@@ -72,7 +72,7 @@ internal sealed class YamlValue
             }
 
             // YAML keeps a line break that an empty line follows.
-            var sourceText = _file[(int)_scalar.Start.Index..(int)_scalar.End.Index];
+            var sourceText = _fileText[(int)_scalar.Start.Index..(int)_scalar.End.Index];
             var parser = new Parser(new StringReader($"- {sourceText.ReplaceLineEndings("\n\n  ")}"));
             while (parser.MoveNext() && parser.Current is not Scalar)
             {
@@ -94,7 +94,7 @@ internal sealed class YamlValue
 
             if (IsMap || IsBlank)
             {
-                throw Mistake($"'{Name}' takes a list. For none, write [].");
+                throw CreateError($"'{Name}' takes a list. For none, write [].");
             }
 
             return [this];
@@ -102,7 +102,7 @@ internal sealed class YamlValue
     }
 
     public IReadOnlyList<(string Key, YamlValue Value)> Entries =>
-        _entries ?? throw Mistake($"'{Name}' takes lines of 'name: value'. For none, write {{}}.");
+        _entries ?? throw CreateError($"'{Name}' takes lines of 'name: value'. For none, write {{}}.");
 
     public int Count
     {
@@ -110,7 +110,7 @@ internal sealed class YamlValue
         {
             if (!int.TryParse(Text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number <= 0)
             {
-                throw Mistake($"'{Name}' is a whole number from 1 on.");
+                throw CreateError($"'{Name}' is a whole number from 1 on.");
             }
 
             return number;
@@ -137,12 +137,12 @@ internal sealed class YamlValue
                 throw new FileMistake(1, "The file is empty.");
             }
 
-            var root = Read(parser, text, "the file", [], 0);
+            var root = ReadValue(parser, text, "the file", [], 0);
             parser.Consume<DocumentEnd>();
             // Templates often end with a separator that nothing follows.
             while (parser.TryConsume<DocumentStart>(out var next))
             {
-                if (!Read(parser, text, "the file", [], 0).IsBlank)
+                if (!ReadValue(parser, text, "the file", [], 0).IsBlank)
                 {
                     throw new FileMistake(next.Start.Line, "A second document begins here. A file has one.");
                 }
@@ -164,7 +164,7 @@ internal sealed class YamlValue
         }
     }
 
-    public FileMistake Mistake(string message) => new(Line, message);
+    public FileMistake CreateError(string message) => new(Line, message);
 
     /// <summary>The entries of a map that has no other keys than these. A key without a value is an empty map.</summary>
     public Dictionary<string, YamlValue> Fields(params IReadOnlyList<string> known)
@@ -172,7 +172,7 @@ internal sealed class YamlValue
         var fields = (IsBlank ? [] : Entries).ToDictionary(entry => entry.Key, entry => entry.Value);
         if (fields.Values.FirstOrDefault(value => !known.Contains(value.Name)) is { } unknown)
         {
-            throw unknown.Mistake(
+            throw unknown.CreateError(
                 $"The key '{unknown.Name}' is unknown here. There are: {string.Join(", ", known)}.{Spelling.Suggest(unknown.Name, known)}");
         }
 
@@ -182,7 +182,7 @@ internal sealed class YamlValue
     /// <returns>The choice as the caller writes it, whatever its case in the file.</returns>
     public string OneOf(params IReadOnlyList<string> choices) =>
         choices.FirstOrDefault(choice => choice.Equals(Text, StringComparison.OrdinalIgnoreCase))
-            ?? throw Mistake($"'{Name}' is one of {string.Join(", ", choices)}, not '{Text}'.");
+            ?? throw CreateError($"'{Name}' is one of {string.Join(", ", choices)}, not '{Text}'.");
 
     private static FileMistake ExplainSyntaxError(YamlException error, string[] lines)
     {
@@ -212,7 +212,7 @@ internal sealed class YamlValue
 
     private static int GetLineNumber(Mark position, string[] lines) => (int)Math.Clamp(position.Line, 1, lines.Length);
 
-    private static YamlValue Read(IParser parser, string file, string name, Dictionary<AnchorName, YamlValue> anchors, int depth)
+    private static YamlValue ReadValue(IParser parser, string file, string name, Dictionary<AnchorName, YamlValue> anchors, int depth)
     {
         if (parser.TryConsume<AnchorAlias>(out var alias))
         {
@@ -226,18 +226,18 @@ internal sealed class YamlValue
         var value = new YamlValue(file, name, start.Start.Line) { _scalar = start as Scalar };
         if (depth > MaxDepth)
         {
-            throw value.Mistake($"The file has more than {MaxDepth} levels.");
+            throw value.CreateError($"The file has more than {MaxDepth} levels.");
         }
 
         if (!start.Tag.IsEmpty)
         {
-            throw value.Mistake("A value that begins with ! is a tag in YAML. Put it in quotes.");
+            throw value.CreateError("A value that begins with ! is a tag in YAML. Put it in quotes.");
         }
 
         if (start is Scalar && !start.Anchor.IsEmpty)
         {
             // It would silently cut the first word off a value such as '&a b'.
-            throw value.Mistake("A value that begins with & is an anchor in YAML, and only maps and lists may have one. Put it in quotes.");
+            throw value.CreateError("A value that begins with & is an anchor in YAML, and only maps and lists may have one. Put it in quotes.");
         }
 
         if (start is SequenceStart)
@@ -245,7 +245,7 @@ internal sealed class YamlValue
             value._items = [];
             while (!parser.TryConsume<SequenceEnd>(out _))
             {
-                value._items.Add(Read(parser, file, name, anchors, depth + 1));
+                value._items.Add(ReadValue(parser, file, name, anchors, depth + 1));
             }
         }
         else if (start is MappingStart)
@@ -268,8 +268,8 @@ internal sealed class YamlValue
         var mergedEntries = new List<(string Key, YamlValue Value)>();
         while (!parser.TryConsume<MappingEnd>(out _))
         {
-            var key = Read(parser, file, "a key", anchors, depth);
-            var value = Read(parser, file, key.Text, anchors, depth);
+            var key = ReadValue(parser, file, "a key", anchors, depth);
+            var value = ReadValue(parser, file, key.Text, anchors, depth);
             value.Line = key.Line;
             if (key._scalar is { Style: ScalarStyle.Plain, Value: MergeKey })
             {
@@ -277,7 +277,7 @@ internal sealed class YamlValue
             }
             else if (!ownEntries.TryAdd(key.Text, value))
             {
-                throw key.Mistake($"The key '{key.Text}' already stands in line {ownEntries[key.Text].Line}.");
+                throw key.CreateError($"The key '{key.Text}' already stands in line {ownEntries[key.Text].Line}.");
             }
         }
 

@@ -11,15 +11,15 @@ internal sealed class SampleShape
     /// <summary>The types by their names in JSON Schema.</summary>
     private readonly SortedSet<string> _types = new(StringComparer.Ordinal);
     private SampleShape? _items;
-    private int _values;
-    private int _objects;
+    private int _valueCount;
+    private int _objectCount;
 
     /// <summary>Null comes first, because an Avro default belongs to a union's first type. Integers are among the numbers.</summary>
     private IEnumerable<string> Types => _types.Where(type => type != "integer" || !_types.Contains("number")).OrderBy(type => type != "null");
 
     public void Add(JsonElement value)
     {
-        _values++;
+        _valueCount++;
         _types.Add(value.ValueKind switch
         {
             JsonValueKind.Object => "object",
@@ -39,7 +39,7 @@ internal sealed class SampleShape
         }
         else if (value.ValueKind == JsonValueKind.Object)
         {
-            _objects++;
+            _objectCount++;
             foreach (var member in value.EnumerateObject().DistinctBy(member => member.Name))
             {
                 _members.TryAdd(member.Name, new SampleShape());
@@ -69,7 +69,7 @@ internal sealed class SampleShape
 
         JsonNode ToAvroField(KeyValuePair<string, SampleShape> member)
         {
-            var isNullable = member.Value._values < _objects || member.Value._types.Contains("null");
+            var isNullable = member.Value._valueCount < _objectCount || member.Value._types.Contains("null");
             var field = new JsonObject { ["name"] = member.Key, ["type"] = member.Value.ToAvro($"{name}_{member.Key}", isNullable) };
             if (isNullable)
             {
@@ -99,12 +99,12 @@ internal sealed class SampleShape
             schema["items"] = _items.ToJsonSchema();
         }
 
-        if (_objects > 0)
+        if (_objectCount > 0)
         {
             schema["properties"] =
                 new JsonObject(_members.Select(member => new KeyValuePair<string, JsonNode?>(member.Key, member.Value.ToJsonSchema())));
             schema["required"] =
-                new JsonArray([.. _members.Where(member => member.Value._values == _objects).Select(member => (JsonNode)member.Key)]);
+                new JsonArray([.. _members.Where(member => member.Value._valueCount == _objectCount).Select(member => (JsonNode)member.Key)]);
             // Registries accept a new member in a later version only if the object is closed.
             schema["additionalProperties"] = false;
         }

@@ -80,7 +80,7 @@ public sealed class SchemaCompareCommand : ICommand
             var text = ReadFile(file);
             try
             {
-                var format = options.Find("--type") is { } type ? SchemaFile.Parse(type) : SchemaFile.FormatOf(file, text);
+                var format = options.Find("--type") is { } type ? SchemaFile.ParseFormat(type) : SchemaFile.DetectFormat(file, text);
                 return ParsedSchema.Parse(format, text, references);
             }
             catch (InvalidSchemaException e)

@@ -9,7 +9,7 @@ namespace Milena.Cli.SchemaFiles;
 /// <summary>Prints a schema that fits sample records.</summary>
 public sealed class SchemaDeriveCommand : ICommand
 {
-    private static readonly JsonSerializerOptions Printed = new() { WriteIndented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions OutputOptions = new() { WriteIndented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     public string Name => "schema derive";
 
@@ -29,7 +29,7 @@ public sealed class SchemaDeriveCommand : ICommand
         var options = new Arguments(arguments, "--type", "--name");
         var path = options.TheWord("FILE");
         var name = options.Find("--name") ?? "Record";
-        var format = SchemaFile.Parse(options.Find("--type") ?? "avro");
+        var format = SchemaFile.ParseFormat(options.Find("--type") ?? "avro");
         if (format == SchemaFormat.Protobuf)
         {
             throw new CommandException("Only schemas of avro and json can be derived.");
@@ -37,10 +37,10 @@ public sealed class SchemaDeriveCommand : ICommand
 
         try
         {
-            var shape = Read(UserFiles.ReadText(path, Comments.Json, terminal.Errors.WriteLine))
+            var shape = ReadSamples(UserFiles.ReadText(path, Comments.Json, terminal.Errors.WriteLine))
                 ?? throw new CommandException($"{path} must hold JSON objects that follow each other, and nothing else.");
             var schema = format == SchemaFormat.Avro ? shape.ToAvro(name) : shape.ToJsonSchema(name);
-            var text = schema.ToJsonString(Printed);
+            var text = schema.ToJsonString(OutputOptions);
             // Members of JSON may have names that Avro does not allow.
             ParsedSchema.Parse(format, text);
             await terminal.Output.WriteLineAsync(text);
@@ -53,7 +53,7 @@ public sealed class SchemaDeriveCommand : ICommand
     }
 
     /// <returns>Null if the text has no value, or one that is no object.</returns>
-    private static SampleShape? Read(string text)
+    private static SampleShape? ReadSamples(string text)
     {
         SampleShape? shape = null;
         var reader = new Utf8JsonReader(

@@ -29,7 +29,7 @@ internal sealed record SchemaFile(string Path, SchemaFormat Format, string Text,
         var path = arguments.TheWord("FILE");
         // Normalize line endings: they differ between checkouts of the same file, and mean nothing in any schema format.
         var text = UserFiles.ReadText(path, Comments.Json, terminal.Errors.WriteLine).ReplaceLineEndings("\n");
-        var format = arguments.Find("--type") is { } type ? Parse(type) : FormatOf(path, text);
+        var format = arguments.Find("--type") is { } type ? ParseFormat(type) : DetectFormat(path, text);
         return new SchemaFile(path, format, text, [.. arguments.All("--reference").Select(ParseReference)]);
     }
 
@@ -47,15 +47,15 @@ internal sealed record SchemaFile(string Path, SchemaFormat Format, string Text,
         return body;
     }
 
-    internal static SchemaFormat FormatOf(string path, string text) => System.IO.Path.GetExtension(path).ToUpperInvariant() switch
+    internal static SchemaFormat DetectFormat(string path, string text) => System.IO.Path.GetExtension(path).ToUpperInvariant() switch
     {
         ".AVSC" => SchemaFormat.Avro,
         ".PROTO" => SchemaFormat.Protobuf,
-        _ when Comments.Json.Blank(text).TrimStart() is ['{' or '[' or '"', ..] json => FormatOfJson(json),
+        _ when Comments.Json.Blank(text).TrimStart() is ['{' or '[' or '"', ..] json => DetectAvroOrJsonSchema(json),
         _ => SchemaFormat.Protobuf,
     };
 
-    private static SchemaFormat FormatOfJson(string text)
+    private static SchemaFormat DetectAvroOrJsonSchema(string text)
     {
         try
         {
@@ -77,7 +77,7 @@ internal sealed record SchemaFile(string Path, SchemaFormat Format, string Text,
         }
     }
 
-    internal static SchemaFormat Parse(string type)
+    internal static SchemaFormat ParseFormat(string type)
     {
         if (!Enum.TryParse<SchemaFormat>(type, ignoreCase: true, out var format) || !Enum.IsDefined(format) || char.IsDigit(type[0]))
         {

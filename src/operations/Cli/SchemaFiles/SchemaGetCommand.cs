@@ -24,7 +24,7 @@ public sealed class SchemaGetCommand : ICommand
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
         var options = new Arguments(arguments, "--registry", "--config");
-        var (subject, version) = Split(options.TheWord("SUBJECT"));
+        var (subject, version) = SplitSubjectAndVersion(options.TheWord("SUBJECT"));
         var settings = ClientSettings.Read(options.Find("--config"), terminal.Errors.WriteLine);
         using var registry = new ServiceClient(Service.Registry, options.Find("--registry"), terminal, settings);
         await terminal.Output.WriteLineAsync(await registry.RequestAsync($"subjects/{Uri.EscapeDataString(subject)}/versions/{version}/schema"));
@@ -32,7 +32,7 @@ public sealed class SchemaGetCommand : ICommand
     }
 
     /// <summary>Splits off a trailing version. Subjects may contain colons themselves, as <c>:.context:orders-value</c> does.</summary>
-    internal static (string Subject, string Version) Split(string text)
+    internal static (string Subject, string Version) SplitSubjectAndVersion(string text)
     {
         var colon = text.LastIndexOf(':');
         if (colon <= 0)

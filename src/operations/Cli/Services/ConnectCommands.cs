@@ -12,23 +12,23 @@ internal static class ConnectCommands
 {
     public static Command Create() => new("connect")
     {
-        ConnectStatus.Create(Names(ArgumentArity.ZeroOrMore)), Config(), Apply(), Restart(),
-        Change("pause", "pause connectors, and keep their tasks", "PUT", "/pause", "Paused"),
-        Change("resume", "resume connectors", "PUT", "/resume", "Resumed"),
-        Change("stop", "end the tasks of connectors, which can be resumed", "PUT", "/stop", "Stopped"),
-        Delete(),
+        ConnectStatus.Create(CreateNamesArgument(ArgumentArity.ZeroOrMore)), CreateConfigCommand(), CreateApplyCommand(), CreateRestartCommand(),
+        CreateStateChangeCommand("pause", "pause connectors, and keep their tasks", "PUT", "/pause", "Paused"),
+        CreateStateChangeCommand("resume", "resume connectors", "PUT", "/resume", "Resumed"),
+        CreateStateChangeCommand("stop", "end the tasks of connectors, which can be resumed", "PUT", "/stop", "Stopped"),
+        CreateDeleteCommand(),
     };
 
-    private static ClusterCommand Config()
+    private static ClusterCommand CreateConfigCommand()
     {
-        var name = new Argument<string>("NAME").Completing(Known);
+        var name = new Argument<string>("NAME").Completing(CompleteConnectorNames);
         var showSecrets = new Option<bool>("--show-secrets") { Description = "also passwords and keys, which needs Alter on the cluster" };
         return new ClusterCommand("config", "show the settings of a connector", async session =>
         {
-            var response = await session.Http.RequestJsonAsync($"{PathOf(session.Get(name))}/config").ConfigureAwait(false);
+            var response = await session.Http.RequestJsonAsync($"{GetConnectorPath(session.Get(name))}/config").ConfigureAwait(false);
             var settings = response.AsObject().ToDictionary(setting => setting.Key, setting => setting.Value?.ToString());
-            var secretKeys = session.Get(showSecrets) ? [] : await SecretSettingsOf(session.Http).FindHiddenAsync(settings).ConfigureAwait(false);
-            session.Output.Rows(
+            var secretKeys = session.Get(showSecrets) ? [] : await CreateSecretDetector(session.Http).FindHiddenAsync(settings).ConfigureAwait(false);
+            session.Output.WriteRows(
                 settings.OrderBy(setting => setting.Key, StringComparer.Ordinal).ToList(),
                 "It has no settings.",
                 new("setting", setting => setting.Key),
@@ -36,7 +36,7 @@ internal static class ConnectCommands
         }, service: Service.Connect) { name, showSecrets };
     }
 
-    private static SecretSettings SecretSettingsOf(ServiceClient worker) => new(async (path, cancellation) =>
+    private static SecretSettings CreateSecretDetector(ServiceClient worker) => new(async (path, cancellation) =>
     {
         try
         {
@@ -49,9 +49,9 @@ internal static class ConnectCommands
         }
     });
 
-    private static ClusterCommand Apply()
+    private static ClusterCommand CreateApplyCommand()
     {
-        var name = new Argument<string>("NAME").Completing(Known);
+        var name = new Argument<string>("NAME").Completing(CompleteConnectorNames);
         var file = new Option<string?>("--file", "-f")
         {
             HelpName = "FILE",
@@ -67,7 +67,7 @@ internal static class ConnectCommands
         return new ClusterCommand("apply", "create a connector, or give it other settings", async session =>
         {
             var config = session.Get(file) is { } path ? ConnectorFile.Read(path, session.Terminal.Errors.WriteLine).Settings : [];
-            foreach (var (key, value) in Options.Assignments(session.Get(settings)!))
+            foreach (var (key, value) in Options.ParseAssignments(session.Get(settings)!))
             {
                 config[key] = value;
             }
@@ -86,7 +86,7 @@ internal static class ConnectCommands
             var isPartial = session.Get(file) is null && !config.ContainsKey("connector.class");
             var keepsOthers = session.Get(keep) || session.Has(unset) || isPartial;
             var method = keepsOthers ? HttpMethod.Patch : HttpMethod.Put;
-            var response = await session.Http.RequestAsync(method, $"{PathOf(session.Get(name))}/config", config)
+            var response = await session.Http.RequestAsync(method, $"{GetConnectorPath(session.Get(name))}/config", config)
                 .ConfigureAwait(false);
             if (JsonNode.Parse(response)?["warnings"] is { } warnings)
             {
@@ -94,7 +94,7 @@ internal static class ConnectCommands
             }
 
             var keptNote = keepsOthers ? ", and keeps its others" : "";
-            session.Output.Done(
+            session.Output.WriteResult(
                 $"The connector '{session.Get(name)}' has these settings now{keptNote}. "
                     + $"To see how it is: milena connect status {session.Get(name)}",
                 ("connector", session.Get(name)));
@@ -103,57 +103,57 @@ internal static class ConnectCommands
         { name, file, settings, keep, unset };
     }
 
-    private static ClusterCommand Restart()
+    private static ClusterCommand CreateRestartCommand()
     {
-        var names = Names(ArgumentArity.OneOrMore);
+        var names = CreateNamesArgument(ArgumentArity.OneOrMore);
         var failed = new Option<bool>("--failed") { Description = "only what has failed" };
         return new ClusterCommand("restart", "restart connectors and their tasks", async session =>
         {
             var onlyFailed = session.Get(failed) ? "true" : "false";
             foreach (var name in session.Get(names))
             {
-                var path = $"{PathOf(name)}/restart?includeTasks=true&onlyFailed={onlyFailed}";
+                var path = $"{GetConnectorPath(name)}/restart?includeTasks=true&onlyFailed={onlyFailed}";
                 await session.Http.RequestAsync(HttpMethod.Post, path).ConfigureAwait(false);
-                session.Output.Done($"Restarted the connector '{name}'.", ("connector", name));
+                session.Output.WriteResult($"Restarted the connector '{name}'.", ("connector", name));
             }
         }, service: Service.Connect) { names, failed };
     }
 
-    private static ClusterCommand Delete()
+    private static ClusterCommand CreateDeleteCommand()
     {
-        var names = Names(ArgumentArity.OneOrMore);
+        var names = CreateNamesArgument(ArgumentArity.OneOrMore);
         var yes = Options.Yes();
         return new ClusterCommand("delete", "delete connectors with their settings", async session =>
         {
             session.Confirm(yes, $"This deletes {string.Join(", ", session.Get(names))}.");
             foreach (var name in session.Get(names))
             {
-                await session.Http.RequestAsync(HttpMethod.Delete, PathOf(name)).ConfigureAwait(false);
-                session.Output.Done($"Deleted the connector '{name}'.", ("connector", name));
+                await session.Http.RequestAsync(HttpMethod.Delete, GetConnectorPath(name)).ConfigureAwait(false);
+                session.Output.WriteResult($"Deleted the connector '{name}'.", ("connector", name));
             }
         }, service: Service.Connect) { names, yes };
     }
 
-    private static ClusterCommand Change(string command, string summary, string method, string path, string pastTenseVerb)
+    private static ClusterCommand CreateStateChangeCommand(string command, string summary, string method, string path, string pastTenseVerb)
     {
-        var names = Names(ArgumentArity.OneOrMore);
+        var names = CreateNamesArgument(ArgumentArity.OneOrMore);
         return new ClusterCommand(command, summary, async session =>
         {
             foreach (var name in session.Get(names))
             {
-                await session.Http.RequestAsync(new HttpMethod(method), PathOf(name) + path).ConfigureAwait(false);
-                session.Output.Done($"{pastTenseVerb} the connector '{name}'.", ("connector", name));
+                await session.Http.RequestAsync(new HttpMethod(method), GetConnectorPath(name) + path).ConfigureAwait(false);
+                session.Output.WriteResult($"{pastTenseVerb} the connector '{name}'.", ("connector", name));
             }
         }, service: Service.Connect) { names };
     }
 
-    private static Argument<string[]> Names(ArgumentArity arity) => new Argument<string[]>("NAME") { Arity = arity }.Completing(Known);
+    private static Argument<string[]> CreateNamesArgument(ArgumentArity arity) => new Argument<string[]>("NAME") { Arity = arity }.Completing(CompleteConnectorNames);
 
-    private static IEnumerable<string> Known(CompletionContext context) =>
-        ClusterNames.Ask(
+    private static IEnumerable<string> CompleteConnectorNames(CompletionContext context) =>
+        ClusterNames.QueryNames(
             context,
             async (session, cancellation) =>
                 (await session.Http.RequestJsonAsync("connectors", cancellation).ConfigureAwait(false)).AsArray().Select(name => (string)name!));
 
-    internal static string PathOf(string name) => $"connectors/{Uri.EscapeDataString(name)}";
+    internal static string GetConnectorPath(string name) => $"connectors/{Uri.EscapeDataString(name)}";
 }

@@ -13,15 +13,15 @@ internal static class ConnectStatus
         List<ConnectorStatus> connectors = [];
         foreach (var name in session.Get(names))
         {
-            connectors.Add(ConnectorStatus.Of(await session.Http.RequestJsonAsync($"{ConnectCommands.PathOf(name)}/status").ConfigureAwait(false)));
-            WriteOne(session.Output, connectors[^1]);
+            connectors.Add(ConnectorStatus.Of(await session.Http.RequestJsonAsync($"{ConnectCommands.GetConnectorPath(name)}/status").ConfigureAwait(false)));
+            PrintDetails(session.Output, connectors[^1]);
         }
 
         if (connectors.Count == 0)
         {
             var statuses = (await session.Http.RequestJsonAsync("connectors?expand=status").ConfigureAwait(false)).AsObject();
             connectors = [.. statuses.Select(status => ConnectorStatus.Of(status.Value!["status"]!)).OrderBy(status => status.Name, StringComparer.Ordinal)];
-            WriteAll(session.Output, connectors);
+            PrintOverview(session.Output, connectors);
         }
 
         return connectors.Exists(connector => connector.Condition <= Condition.Unknown) ? ExitCodes.Failure : ExitCodes.Success;
@@ -29,48 +29,48 @@ internal static class ConnectStatus
         Service.Connect)
     { names };
 
-    private static void WriteAll(Output output, List<ConnectorStatus> connectors)
+    private static void PrintOverview(Output output, List<ConnectorStatus> connectors)
     {
         List<Column<ConnectorStatus>> columns =
         [
             new("connector", status => status.Name),
             new("type", status => status.Kind),
-            new("state", status => WordOf(status.Condition)),
+            new("state", status => FormatCondition(status.Condition)),
             new("tasks", status => status.Tasks.Count),
             new("running", status => status.Tasks.Count(task => task.Condition == Condition.Running)),
-            new("notices", status => NoticesOf(status).Count),
+            new("notices", status => CollectNotices(status).Count),
             new("dropped", status => status.DroppedRecords),
         ];
         if (output.IsJson)
         {
             columns.Add(new("reason", status => status.Reason));
-            columns.Add(new("problem", status => FindingOf(status)?.Problem));
-            columns.Add(new("remedy", status => FindingOf(status)?.Remedy));
+            columns.Add(new("problem", status => DiagnoseConnector(status)?.Problem));
+            columns.Add(new("remedy", status => DiagnoseConnector(status)?.Remedy));
         }
 
-        output.Rows(connectors, "There are no connectors. Try: milena connect apply --help", [.. columns]);
+        output.WriteRows(connectors, "There are no connectors. Try: milena connect apply --help", [.. columns]);
         if (output.IsJson)
         {
             return;
         }
 
         // People read the sentences below the table, where they are not cut into a column.
-        var findings = connectors.Select(FindingOf).OfType<Finding>().OrderByDescending(finding => finding.Danger).ToList();
+        var findings = connectors.Select(DiagnoseConnector).OfType<Finding>().OrderByDescending(finding => finding.Danger).ToList();
         if (findings.Count > 0)
         {
-            output.Done("");
-            findings.ForEach(finding => output.Done($"{finding}"));
+            output.WriteResult("");
+            findings.ForEach(finding => output.WriteResult($"{finding}"));
         }
     }
 
-    private static void WriteOne(Output output, ConnectorStatus status)
+    private static void PrintDetails(Output output, ConnectorStatus status)
     {
-        var finding = FindingOf(status);
+        var finding = DiagnoseConnector(status);
         List<(string, object?)> fields =
         [
             ("connector", status.Name),
             ("type", status.Kind),
-            ("state", WordOf(status.Condition)),
+            ("state", FormatCondition(status.Condition)),
             ("worker", status.State.Worker),
         ];
         if (output.IsJson)
@@ -87,30 +87,30 @@ internal static class ConnectStatus
         var tasks = new Table<(int Index, JobState Item)>(
             [.. status.Tasks.Index()],
             new("task", task => task.Index),
-            new("state", task => WordOf(task.Item.Condition)),
+            new("state", task => FormatCondition(task.Item.Condition)),
             new("worker", task => task.Item.Worker),
             new("dropped", task => task.Item.Dropped?.Total ?? 0),
             new("reason", task => task.Item.Reason ?? task.Item.Unconfirmed));
         var notices = new Table<(int? Task, string Subject, string Text)>(
-            NoticesOf(status),
+            CollectNotices(status),
             new("task", notice => notice.Task),
             new("subject", notice => notice.Subject),
             new("notice", notice => notice.Text));
-        output.Details([.. fields, ("tasks", tasks), ("notices", notices)]);
+        output.WriteDetails([.. fields, ("tasks", tasks), ("notices", notices)]);
     }
 
-    private static Finding? FindingOf(ConnectorStatus status) =>
+    private static Finding? DiagnoseConnector(ConnectorStatus status) =>
         FailedConnectors.Of(ConnectorFacts.Of(status)) ?? DroppedRecords.Of(ConnectorFacts.Of(status));
 
-    private static string WordOf(Condition condition) => condition.ToString().ToLowerInvariant();
+    private static string FormatCondition(Condition condition) => condition.ToString().ToLowerInvariant();
 
     /// <summary>What the connector and its tasks report, such as how a doubtful file is read.</summary>
-    private static List<(int? Task, string Subject, string Text)> NoticesOf(ConnectorStatus status) =>
+    private static List<(int? Task, string Subject, string Text)> CollectNotices(ConnectorStatus status) =>
     [
-        .. NotesOf(status.State).Select(note => ((int?)null, note.Key, note.Value)),
-        .. status.Tasks.SelectMany((task, index) => NotesOf(task).Select(note => ((int?)index, note.Key, note.Value))),
+        .. GetJobNotes(status.State).Select(note => ((int?)null, note.Key, note.Value)),
+        .. status.Tasks.SelectMany((task, index) => GetJobNotes(task).Select(note => ((int?)index, note.Key, note.Value))),
     ];
 
-    private static IEnumerable<KeyValuePair<string, string>> NotesOf(JobState job) =>
+    private static IEnumerable<KeyValuePair<string, string>> GetJobNotes(JobState job) =>
         job.Dropped is null ? job.Notes : job.Notes.Append(new("dropped records", job.Dropped.ToString()));
 }

@@ -18,7 +18,7 @@ internal static class ConnectorFile
     /// <exception cref="CommandException">The file cannot be read.</exception>
     public static (JsonObject Settings, string? Name) Read(string file, Action<string> tell)
     {
-        var (settings, name, _) = ReadAll(file, tell);
+        var (settings, name, _) = ReadJsonOrProperties(file, tell);
         return (settings, name);
     }
 
@@ -26,16 +26,16 @@ internal static class ConnectorFile
     /// <exception cref="CommandException">The file cannot be read.</exception>
     public static JsonElement ReadRequest(string file, Action<string> tell)
     {
-        var (settings, name, state) = ReadAll(file, tell);
+        var (settings, name, state) = ReadJsonOrProperties(file, tell);
         var body = new JsonObject { ["name"] = name ?? settings["name"]?.ToString(), ["config"] = settings, [InitialState] = state };
         return JsonElement.Parse(body.ToJsonString());
     }
 
-    private static (JsonObject Settings, string? Name, string? State) ReadAll(string file, Action<string> warn) => UserFiles.Read(file, bytes =>
+    private static (JsonObject Settings, string? Name, string? State) ReadJsonOrProperties(string file, Action<string> warn) => UserFiles.Read(file, bytes =>
     {
         var isJson = file.EndsWith(".json", StringComparison.OrdinalIgnoreCase)
             || TextFile.DecodeUnicode(bytes, null, out _).TrimStart() is ['{' or '[' or '/' or '"', ..];
-        var warnAboutFile = UserFiles.About(file, warn);
+        var warnAboutFile = UserFiles.PrefixWithFileName(file, warn);
         if (isJson)
         {
             return ReadJson(TextFile.Decode(bytes, Comments.Json, warnAboutFile), warnAboutFile);
@@ -45,7 +45,7 @@ internal static class ConnectorFile
     });
 
     private static JsonObject ReadProperties(string text) =>
-        new(UserFiles.SettingsOf(text).Select(setting => KeyValuePair.Create(setting.Key, (JsonNode?)setting.Value)));
+        new(UserFiles.ParseProperties(text).Select(setting => KeyValuePair.Create(setting.Key, (JsonNode?)setting.Value)));
 
     private static (JsonObject Settings, string? Name, string? State) ReadJson(string text, Action<string> warn)
     {

@@ -14,26 +14,26 @@ internal static class SchemaCommands
 {
     private static readonly string[] Levels = ["BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE", "NONE"];
 
-    public static Command Create() => new("schema") { Subjects(), Versions(), Compatibility(), Delete() };
+    public static Command Create() => new("schema") { CreateSubjectsCommand(), CreateVersionsCommand(), CreateCompatibilityCommand(), CreateDeleteCommand() };
 
-    private static ClusterCommand Subjects()
+    private static ClusterCommand CreateSubjectsCommand()
     {
         var prefix =
-            new Argument<string?>("PREFIX") { Arity = ArgumentArity.ZeroOrOne, Description = "only subjects that begin with this" }.Completing(Names);
+            new Argument<string?>("PREFIX") { Arity = ArgumentArity.ZeroOrOne, Description = "only subjects that begin with this" }.Completing(CompleteSubjectNames);
         return new ClusterCommand("subjects", "list subjects", async session =>
         {
             var subjects = await session.Http.RequestJsonAsync($"subjects?subjectPrefix={Uri.EscapeDataString(session.Get(prefix) ?? "")}")
                 .ConfigureAwait(false);
-            session.Output.Rows(
+            session.Output.WriteRows(
                 subjects.AsArray().Select(subject => (string)subject!).Order(StringComparer.Ordinal).ToList(),
-                session.Http.LogsIn ? AccessWords.MaySeeNo("subject") : "There are no such subjects.",
+                session.Http.LogsIn ? AccessWords.DescribeHiddenResources("subject") : "There are no such subjects.",
                 new Column<string>("subject", subject => subject));
         }, service: Service.Registry) { prefix };
     }
 
-    private static ClusterCommand Versions()
+    private static ClusterCommand CreateVersionsCommand()
     {
-        var name = Subject();
+        var name = CreateSubjectArgument();
         return new ClusterCommand("versions", "list the versions of a subject", async session =>
         {
             var path = $"subjects/{Uri.EscapeDataString(session.Get(name))}/versions";
@@ -43,7 +43,7 @@ internal static class SchemaCommands
                 versions.Add(await session.Http.RequestJsonAsync($"{path}/{version}").ConfigureAwait(false));
             }
 
-            session.Output.Rows(
+            session.Output.WriteRows(
                 versions,
                 "The subject has no versions.",
                 new("version", node => (int?)node["version"]),
@@ -56,13 +56,13 @@ internal static class SchemaCommands
         }, "To see one: milena schema get SUBJECT:VERSION", Service.Registry) { name };
     }
 
-    private static ClusterCommand Compatibility()
+    private static ClusterCommand CreateCompatibilityCommand()
     {
         var name = new Argument<string?>("SUBJECT")
         {
             Arity = ArgumentArity.ZeroOrOne,
             Description = "without it: what applies to subjects without a level of their own"
-        }.Completing(Names);
+        }.Completing(CompleteSubjectNames);
         var set = new Option<string?>("--set") { HelpName = "LEVEL", Description = $"{string.Join(", ", Levels)}" };
         set.UsuallyOneOf(Levels);
         var reset = new Option<bool>("--reset") { Description = "take the subject's level back" };
@@ -81,13 +81,13 @@ internal static class SchemaCommands
 
             var config = await session.Http.RequestJsonAsync($"{path}?defaultToGlobal=true").ConfigureAwait(false);
             var currentLevel = (string?)config["compatibilityLevel"];
-            session.Output.Done(currentLevel ?? "", ("subject", session.Get(name)), ("compatibility", currentLevel));
+            session.Output.WriteResult(currentLevel ?? "", ("subject", session.Get(name)), ("compatibility", currentLevel));
         }, service: Service.Registry) { name, set, reset };
     }
 
-    private static ClusterCommand Delete()
+    private static ClusterCommand CreateDeleteCommand()
     {
-        var name = new Argument<string>("SUBJECT[:VERSION]").Completing(Names);
+        var name = new Argument<string>("SUBJECT[:VERSION]").Completing(CompleteSubjectNames);
         var permanent =
             new Option<bool>("--permanent") { Description = "also delete the schemas for good: records that need them cannot be read any more" };
         var yes = Options.Yes();
@@ -111,7 +111,7 @@ internal static class SchemaCommands
                 await session.Http.RequestAsync(HttpMethod.Delete, $"{path}?permanent=true").ConfigureAwait(false);
             }
 
-            session.Output.Done($"Deleted {text}.", ("deleted", text), ("permanent", session.Get(permanent)));
+            session.Output.WriteResult($"Deleted {text}.", ("deleted", text), ("permanent", session.Get(permanent)));
         }, service: Service.Registry) { name, permanent, yes };
     }
 
@@ -127,10 +127,10 @@ internal static class SchemaCommands
         return $"subjects/{Uri.EscapeDataString(text)}";
     }
 
-    private static Argument<string> Subject() => new Argument<string>("SUBJECT").Completing(Names);
+    private static Argument<string> CreateSubjectArgument() => new Argument<string>("SUBJECT").Completing(CompleteSubjectNames);
 
-    private static IEnumerable<string> Names(CompletionContext context) =>
-        ClusterNames.Ask(
+    private static IEnumerable<string> CompleteSubjectNames(CompletionContext context) =>
+        ClusterNames.QueryNames(
             context,
             async (session, cancellation) =>
                 (await session.Http.RequestJsonAsync("subjects", cancellation).ConfigureAwait(false)).AsArray().Select(subject => (string)subject!));

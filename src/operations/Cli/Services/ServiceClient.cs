@@ -15,7 +15,7 @@ internal sealed class ServiceClient : IDisposable
     private readonly HttpClient _http;
     private readonly Service _service;
     private readonly Uri _address;
-    private readonly WaitIndicator _waiting;
+    private readonly WaitIndicator _waitIndicator;
 
     /// <param name="url">Null for a server on this machine. A user and a password in it are sent along.</param>
     /// <param name="settings">The certificates to trust, and the login if the address has none; null for neither.</param>
@@ -29,7 +29,7 @@ internal sealed class ServiceClient : IDisposable
         }
 
         _service = service;
-        _waiting = new WaitIndicator(terminal);
+        _waitIndicator = new WaitIndicator(terminal);
         if (!Uri.TryCreate((url ?? service.Address).TrimEnd('/') + "/", UriKind.Absolute, out var address)
             || address.Scheme is not ("http" or "https"))
         {
@@ -60,7 +60,7 @@ internal sealed class ServiceClient : IDisposable
     {
         using var request = new HttpRequestMessage(method, new Uri(_address, path));
         request.Content = body is null ? null : new StringContent(body.ToJsonString(), Encoding.UTF8, _service.MediaType);
-        using var waitNotice = _waiting.For($"{_address}");
+        using var waitNotice = _waitIndicator.BeginWait($"{_address}");
         try
         {
             using var response = await _http.SendAsync(request, cancellation).ConfigureAwait(false);
@@ -70,7 +70,7 @@ internal sealed class ServiceClient : IDisposable
                 return text;
             }
 
-            var message = MessageIn(text);
+            var message = ParseErrorMessage(text);
             if (response.StatusCode == HttpStatusCode.Unauthorized)
             {
                 throw CreateAuthenticationError(request, response);
@@ -127,7 +127,7 @@ internal sealed class ServiceClient : IDisposable
     }
 
     /// <summary>The message of an error response; null if the text does not have the service's error format.</summary>
-    private static string? MessageIn(string text)
+    private static string? ParseErrorMessage(string text)
     {
         try
         {

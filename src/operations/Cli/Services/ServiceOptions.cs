@@ -38,16 +38,16 @@ internal sealed class ServiceConnections(Session session, Func<Service, string?>
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
-    private readonly Dictionary<Service, HttpClient> _open = [];
+    private readonly Dictionary<Service, HttpClient> _clients = [];
 
-    public ResourceServers Servers => new(() => session.Admin, () => Of(Service.Registry), () => Of(Service.Connect), () => Of(Service.Sql));
+    public ResourceServers Servers => new(() => session.Admin, () => GetOrOpenClient(Service.Registry), () => GetOrOpenClient(Service.Connect), () => GetOrOpenClient(Service.Sql));
 
     /// <summary>Whether an error comes from a service, or from the connection to it.</summary>
-    public static bool IsOfService(Exception error) => error is ServiceException or SqlClientException or JsonException || IsUnreachable(error);
+    public static bool IsServiceError(Exception error) => error is ServiceException or SqlClientException or JsonException || IsUnreachable(error);
 
     public static bool IsUnreachable(Exception error) => error is HttpRequestException or TaskCanceledException { InnerException: TimeoutException };
 
-    public string? Named(Service service) => named(service);
+    public string? FindConfiguredUrl(Service service) => named(service);
 
     public bool IsNamed(Service service) => named(service) is not null;
 
@@ -55,11 +55,11 @@ internal sealed class ServiceConnections(Session session, Func<Service, string?>
     public bool IsKnown(Service service) => IsNamed(service) || session.Server is SharedOptions.DefaultServer or "127.0.0.1:9092";
 
     /// <exception cref="CommandException">The address is not known, or is no URL.</exception>
-    public HttpClient Of(Service service)
+    public HttpClient GetOrOpenClient(Service service)
     {
-        lock (_open)
+        lock (_clients)
         {
-            if (!_open.TryGetValue(service, out var http))
+            if (!_clients.TryGetValue(service, out var http))
             {
                 if (!IsKnown(service))
                 {
@@ -67,7 +67,7 @@ internal sealed class ServiceConnections(Session session, Func<Service, string?>
                 }
 
                 http = Open(named(service) ?? service.Address, service.Option, session.Settings);
-                _open[service] = http;
+                _clients[service] = http;
             }
 
             return http;
@@ -90,5 +90,5 @@ internal sealed class ServiceConnections(Session session, Func<Service, string?>
         return http;
     }
 
-    public void Dispose() => _open.Values.ToList().ForEach(http => http.Dispose());
+    public void Dispose() => _clients.Values.ToList().ForEach(http => http.Dispose());
 }

@@ -16,7 +16,7 @@ internal sealed partial class Completion(Func<SqlClient> client)
     private readonly Dictionary<string, string[]> _columns = [];
 
     /// <summary>Where the word begins that ends at the cursor.</summary>
-    public static int StartOf(string text, int cursor)
+    public static int FindWordStart(string text, int cursor)
     {
         var start = cursor;
         while (start > 0 && IsWordCharacter(text[start - 1]))
@@ -28,7 +28,7 @@ internal sealed partial class Completion(Func<SqlClient> client)
     }
 
     /// <summary>Clears the cached names, which may have changed.</summary>
-    public void Forget()
+    public void ClearCache()
     {
         _sources = null;
         _functions = null;
@@ -38,15 +38,15 @@ internal sealed partial class Completion(Func<SqlClient> client)
     /// <returns>The candidates for the word that ends at the cursor, the most likely first.</returns>
     public async Task<IReadOnlyList<string>> FindAsync(string text, int cursor)
     {
-        var start = StartOf(text, cursor);
+        var start = FindWordStart(text, cursor);
         var prefix = text[start..cursor].TrimStart('`');
-        var sources = await SourcesAsync();
+        var sources = await GetSourceNamesAsync();
         List<string> candidates = [];
         if (!NeedsSource().IsMatch(text[..start]))
         {
-            candidates.AddRange(await ColumnsAsync(text, sources));
+            candidates.AddRange(await GetColumnNamesAsync(text, sources));
             candidates.AddRange(SqlWords.Phrases);
-            candidates.AddRange(await FunctionsAsync());
+            candidates.AddRange(await GetFunctionNamesAsync());
         }
 
         candidates.AddRange(sources);
@@ -55,12 +55,12 @@ internal sealed partial class Completion(Func<SqlClient> client)
 
     private static bool IsWordCharacter(char character) => char.IsLetterOrDigit(character) || character is '_' or '`';
 
-    private async Task<string[]> SourcesAsync() => _sources ??= await TryAsync(ListSourcesAsync);
+    private async Task<string[]> GetSourceNamesAsync() => _sources ??= await QueryOrEmptyAsync(ListSourcesAsync);
 
-    private async Task<string[]> FunctionsAsync() => _functions ??= await TryAsync(ListFunctionsAsync);
+    private async Task<string[]> GetFunctionNamesAsync() => _functions ??= await QueryOrEmptyAsync(ListFunctionsAsync);
 
     /// <summary>The columns of the sources that the statement names.</summary>
-    private async Task<IReadOnlyList<string>> ColumnsAsync(string text, string[] sources)
+    private async Task<IReadOnlyList<string>> GetColumnNamesAsync(string text, string[] sources)
     {
         var columns = new List<string>();
         foreach (var name in Name().Matches(text).Select(match => match.Value).Distinct())
@@ -73,7 +73,7 @@ internal sealed partial class Completion(Func<SqlClient> client)
 
             if (!_columns.TryGetValue(source, out var sourceColumns))
             {
-                sourceColumns = await TryAsync(cancellationToken => ListColumnsAsync(source, cancellationToken));
+                sourceColumns = await QueryOrEmptyAsync(cancellationToken => ListColumnsAsync(source, cancellationToken));
                 _columns[source] = sourceColumns;
             }
 
@@ -87,7 +87,7 @@ internal sealed partial class Completion(Func<SqlClient> client)
     {
         var streams = await client().ListStreamsAsync(cancellationToken);
         var tables = await client().ListTablesAsync(cancellationToken);
-        return [.. streams.Concat(tables).Select(source => SqlNames.Quoted(source.Name))];
+        return [.. streams.Concat(tables).Select(source => SqlNames.QuoteIfNeeded(source.Name))];
     }
 
     private async Task<string[]> ListFunctionsAsync(CancellationToken cancellationToken)
@@ -95,8 +95,8 @@ internal sealed partial class Completion(Func<SqlClient> client)
         List<string> names = [];
         foreach (var result in await client().ExecuteAsync("LIST FUNCTIONS;", cancellationToken))
         {
-            var functions = ResponseParser.PropertyOf(result.Json, "functions");
-            names.AddRange(ResponseParser.ListOf(functions, function => $"{ResponseParser.TextOf(function, "name")}("));
+            var functions = ResponseParser.GetPropertyOrDefault(result.Json, "functions");
+            names.AddRange(ResponseParser.ParseList(functions, function => $"{ResponseParser.GetText(function, "name")}("));
         }
 
         return [.. names];
@@ -105,11 +105,11 @@ internal sealed partial class Completion(Func<SqlClient> client)
     private async Task<string[]> ListColumnsAsync(string source, CancellationToken cancellationToken)
     {
         var description = await client().DescribeAsync(source, cancellationToken);
-        return [.. description.Columns.Select(column => SqlNames.Quoted(column.Name))];
+        return [.. description.Columns.Select(column => SqlNames.QuoteIfNeeded(column.Name))];
     }
 
     /// <returns>Empty if the server does not respond. The user continues typing, and the next statement reports the error.</returns>
-    private static async Task<string[]> TryAsync(Func<CancellationToken, Task<string[]>> query)
+    private static async Task<string[]> QueryOrEmptyAsync(Func<CancellationToken, Task<string[]>> query)
     {
         using var timeout = new CancellationTokenSource(Timeout);
         try

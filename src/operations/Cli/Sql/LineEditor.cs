@@ -8,10 +8,10 @@ namespace Milena.Cli.Sql;
 /// <summary>Reads what a user types, with history and completion.</summary>
 internal sealed class LineEditor(Completion completion) : IAsyncDisposable
 {
-    private const string Leave = "exit";
+    private const string ExitCommand = "exit";
 
     private readonly Prompt _prompt = new(
-        HistoryFile(),
+        TryCreateHistoryFile(),
         new Callbacks(completion),
         configuration: new PromptConfiguration(
             new KeyBindings(triggerCompletionList: new KeyPressPatterns(new KeyPressPattern(ConsoleKey.Tab))), prompt: "sql> "));
@@ -27,7 +27,7 @@ internal sealed class LineEditor(Completion completion) : IAsyncDisposable
     public ValueTask DisposeAsync() => _prompt.DisposeAsync();
 
     /// <summary>Creates the history file so that only its owner can read it, because statements may hold passwords.</summary>
-    private static string? HistoryFile()
+    private static string? TryCreateHistoryFile()
     {
         var folder = UserFiles.DataFolder;
         var file = Path.Combine(folder, "sql-history");
@@ -55,7 +55,7 @@ internal sealed class LineEditor(Completion completion) : IAsyncDisposable
         protected override IEnumerable<(KeyPressPattern Pattern, KeyPressCallbackAsync Callback)> GetKeyPressCallbacks() =>
         [
             (new KeyPressPattern(ConsoleModifiers.Control, ConsoleKey.D),
-                (text, _, _) => Task.FromResult(text.Length == 0 ? new KeyPressCallbackResult(Leave, output: null) : null)),
+                (text, _, _) => Task.FromResult(text.Length == 0 ? new KeyPressCallbackResult(ExitCommand, output: null) : null)),
         ];
 
         /// <summary>Enter begins a new line until the statement has its semicolon.</summary>
@@ -75,7 +75,7 @@ internal sealed class LineEditor(Completion completion) : IAsyncDisposable
             Task.FromResult(false);
 
         protected override Task<TextSpan> GetSpanToReplaceByCompletionAsync(string text, int caret, CancellationToken cancellationToken) =>
-            Task.FromResult(TextSpan.FromBounds(Completion.StartOf(text, caret), caret));
+            Task.FromResult(TextSpan.FromBounds(Completion.FindWordStart(text, caret), caret));
 
         protected override async Task<IReadOnlyList<CompletionItem>> GetCompletionItemsAsync(
             string text, int caret, TextSpan spanToBeReplaced, CancellationToken cancellationToken) =>

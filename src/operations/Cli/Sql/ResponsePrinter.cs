@@ -10,7 +10,7 @@ internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableS
     /// <summary>
     /// For each type of result that is a single list: the list's JSON property, and the table's columns with the property that each shows.
     /// </summary>
-    private static readonly Dictionary<string, (string List, (string Header, string Property)[] Columns)> Lists = new()
+    private static readonly Dictionary<string, (string List, (string Header, string Property)[] Columns)> ListLayouts = new()
     {
         ["streams"] = ("streams",
             [("Stream", "name"), ("Topic", "topic"), ("Key format", "keyFormat"), ("Value format", "valueFormat"), ("Windowed", "isWindowed")]),
@@ -36,13 +36,13 @@ internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableS
             return;
         }
 
-        if (Lists.TryGetValue(result.Type, out var list))
+        if (ListLayouts.TryGetValue(result.Type, out var list))
         {
-            WriteList(ResponseParser.PropertyOf(result.Json, list.List), list.Columns);
+            WriteList(ResponseParser.GetPropertyOrDefault(result.Json, list.List), list.Columns);
         }
         else
         {
-            WriteOther(result);
+            WriteNonListResult(result);
         }
 
         foreach (var warning in SqlResponses.WarningsOf(result).Except(shownWarnings))
@@ -55,7 +55,7 @@ internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableS
     {
         if (format == OutputFormat.Csv)
         {
-            screen.WriteData(string.Join('\n', rows.Prepend(headers).Select(RowPrinter.CsvOf)));
+            screen.WriteData(string.Join('\n', rows.Prepend(headers).Select(RowPrinter.FormatCsvLine)));
             return;
         }
 
@@ -63,11 +63,11 @@ internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableS
         screen.WriteLine(table.Head);
         foreach (var row in rows)
         {
-            screen.WriteLine(table.Row(row));
+            screen.WriteLine(table.FormatRow(row));
         }
     }
 
-    private void WriteOther(SqlResult result)
+    private void WriteNonListResult(SqlResult result)
     {
         var json = result.Json;
         switch (result.Type)
@@ -90,21 +90,21 @@ internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableS
             case "type_list":
                 WriteTable(
                     ["Type", "Is"],
-                    [.. json.GetProperty("types").EnumerateObject().Select(type => new[] { type.Name, ResponseParser.TypeOf(type.Value) })]);
+                    [.. json.GetProperty("types").EnumerateObject().Select(type => new[] { type.Name, ResponseParser.FormatType(type.Value) })]);
                 break;
             case "connector_description":
-                WriteProperties(ResponseParser.PropertyOf(json, "status"));
+                WriteProperties(ResponseParser.GetPropertyOrDefault(json, "status"));
                 break;
             default:
                 screen.WriteLine(result switch
                 {
                     { Message: { } message } => message,
-                    { Type: "connector_info" } => $"Created connector {ResponseParser.TextOf(ResponseParser.PropertyOf(json, "info"), "name")}",
-                    { Type: "drop_connector" } => $"Dropped connector {ResponseParser.TextOf(json, "connectorName")}",
+                    { Type: "connector_info" } => $"Created connector {ResponseParser.GetText(ResponseParser.GetPropertyOrDefault(json, "info"), "name")}",
+                    { Type: "drop_connector" } => $"Dropped connector {ResponseParser.GetText(json, "connectorName")}",
                     { Type: "terminate_query" } => $"Terminated query {result.QueryId}",
-                    { Type: "assert_topic" } => $"Topic {ResponseParser.TextOf(json, "topicName")} {Exists(json)}.",
+                    { Type: "assert_topic" } => $"Topic {ResponseParser.GetText(json, "topicName")} {FormatExistence(json)}.",
                     { Type: "assert_schema" } =>
-                        $"Schema {ResponseParser.TextOf(json, "subject")} {ResponseParser.TextOf(json, "id")} {Exists(json)}.",
+                        $"Schema {ResponseParser.GetText(json, "subject")} {ResponseParser.GetText(json, "id")} {FormatExistence(json)}.",
                     // A type of result that this program does not know yet.
                     _ => json.GetRawText(),
                 });
@@ -112,7 +112,7 @@ internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableS
         }
     }
 
-    private static string Exists(JsonElement json) => ResponseParser.TextOf(json, "exists") == "False" ? "does not exist" : "exists";
+    private static string FormatExistence(JsonElement json) => ResponseParser.GetText(json, "exists") == "False" ? "does not exist" : "exists";
 
     private static void WriteEach(JsonElement list, Action<JsonElement> write)
     {
@@ -124,11 +124,11 @@ internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableS
 
     private void WriteSource(JsonElement source)
     {
-        var window = ResponseParser.TextOf(source, "windowType");
+        var window = ResponseParser.GetText(source, "windowType");
         var windowNote = window.Length > 0 ? $" with {window} windows" : "";
-        screen.WriteLine($"{ResponseParser.TextOf(source, "type")} {ResponseParser.TextOf(source, "name")}{windowNote}");
+        screen.WriteLine($"{ResponseParser.GetText(source, "type")} {ResponseParser.GetText(source, "name")}{windowNote}");
         WriteColumns(source);
-        if (ResponseParser.TextOf(source, "extended") != "True")
+        if (ResponseParser.GetText(source, "extended") != "True")
         {
             return;
         }
@@ -138,10 +138,10 @@ internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableS
             source, "topic", "partitions", "replication", "keyFormat", "valueFormat", "timestamp", "statement", "statistics", "errorStats");
         foreach (var (list, title) in new[] { ("readQueries", "Read by"), ("writeQueries", "Written by") })
         {
-            if (ResponseParser.PropertyOf(source, list) is { ValueKind: JsonValueKind.Array } queries && queries.GetArrayLength() > 0)
+            if (ResponseParser.GetPropertyOrDefault(source, list) is { ValueKind: JsonValueKind.Array } queries && queries.GetArrayLength() > 0)
             {
                 screen.WriteLine($"\n{title}:");
-                WriteList(queries, Lists["queries"].Columns);
+                WriteList(queries, ListLayouts["queries"].Columns);
             }
         }
     }
@@ -152,46 +152,46 @@ internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableS
         WriteColumns(query);
         foreach (var (property, title) in new[] { ("executionPlan", "Execution plan"), ("topology", "Topology") })
         {
-            if (ResponseParser.TextOf(query, property) is { Length: > 0 } content)
+            if (ResponseParser.GetText(query, property) is { Length: > 0 } content)
             {
                 screen.WriteLine($"\n{title}:\n{content}");
             }
         }
 
-        foreach (var error in ResponseParser.ListOf(ResponseParser.PropertyOf(query, "queryErrors"), error => error))
+        foreach (var error in ResponseParser.ParseList(ResponseParser.GetPropertyOrDefault(query, "queryErrors"), error => error))
         {
             var time = "";
-            if (ResponseParser.PropertyOf(error, "timestamp") is { ValueKind: JsonValueKind.Number } timestamp)
+            if (ResponseParser.GetPropertyOrDefault(error, "timestamp") is { ValueKind: JsonValueKind.Number } timestamp)
             {
                 time = DateTimeOffset.FromUnixTimeMilliseconds(timestamp.GetInt64()).ToString("u");
             }
 
-            screen.WriteLine($"{time} {ResponseParser.TextOf(error, "type")} error: {ResponseParser.TextOf(error, "errorMessage")}");
+            screen.WriteLine($"{time} {ResponseParser.GetText(error, "type")} error: {ResponseParser.GetText(error, "errorMessage")}");
         }
     }
 
     private void WriteFunction(JsonElement function)
     {
         WriteProperties(function, "name", "type", "author", "version", "description");
-        foreach (var variant in ResponseParser.ListOf(ResponseParser.PropertyOf(function, "functions"), variant => variant))
+        foreach (var variant in ResponseParser.ParseList(ResponseParser.GetPropertyOrDefault(function, "functions"), variant => variant))
         {
-            var arguments = ResponseParser.ListOf(ResponseParser.PropertyOf(variant, "arguments"), argument => argument);
+            var arguments = ResponseParser.ParseList(ResponseParser.GetPropertyOrDefault(variant, "arguments"), argument => argument);
             var parameters = string.Join(", ", arguments.Select(FormatParameter));
             screen.WriteLine(
-                $"\n{ResponseParser.TextOf(function, "name")}({parameters}) returns {ResponseParser.TextOf(variant, "returnType")}");
-            WriteDescriptionUnlessEmpty(ResponseParser.TextOf(variant, "description"));
+                $"\n{ResponseParser.GetText(function, "name")}({parameters}) returns {ResponseParser.GetText(variant, "returnType")}");
+            WriteDescriptionUnlessEmpty(ResponseParser.GetText(variant, "description"));
             foreach (var argument in arguments)
             {
                 WriteDescriptionUnlessEmpty(
-                    $"{ResponseParser.TextOf(argument, "name")}: {ResponseParser.TextOf(argument, "description")}");
+                    $"{ResponseParser.GetText(argument, "name")}: {ResponseParser.GetText(argument, "description")}");
             }
         }
     }
 
     private static string FormatParameter(JsonElement argument)
     {
-        var ellipsis = ResponseParser.TextOf(argument, "isVariadic") == "True" ? "..." : "";
-        return $"{ResponseParser.TextOf(argument, "name")} {ResponseParser.TextOf(argument, "type")}{ellipsis}".Trim();
+        var ellipsis = ResponseParser.GetText(argument, "isVariadic") == "True" ? "..." : "";
+        return $"{ResponseParser.GetText(argument, "name")} {ResponseParser.GetText(argument, "type")}{ellipsis}".Trim();
     }
 
     private void WriteDescriptionUnlessEmpty(string text)
@@ -204,17 +204,17 @@ internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableS
 
     private void WriteColumns(JsonElement description)
     {
-        var columns = ResponseParser.ColumnsOf(ResponseParser.PropertyOf(description, "fields"));
+        var columns = ResponseParser.ParseColumns(ResponseParser.GetPropertyOrDefault(description, "fields"));
         var rows = columns.Select(column => new[] { column.Name, column.Type, column.IsKey ? "KEY" : "" });
         WriteTable(["Column", "Type", "Key"], [.. rows]);
     }
 
     private void WriteList(JsonElement list, (string Header, string Property)[] columns)
     {
-        WriteTable([.. columns.Select(column => column.Header)], ResponseParser.ListOf(list, FormatRow));
+        WriteTable([.. columns.Select(column => column.Header)], ResponseParser.ParseList(list, FormatRow));
 
         IReadOnlyList<string> FormatRow(JsonElement element) =>
-            [.. columns.Select(column => TextOf(SqlResponses.ShownOf(element, column.Property)))];
+            [.. columns.Select(column => FormatValue(SqlResponses.GetDisplayValue(element, column.Property)))];
     }
 
     /// <param name="names">The properties to write, in this order; all if empty.</param>
@@ -227,20 +227,20 @@ internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableS
 
         foreach (var name in names)
         {
-            if (TextOf(SqlResponses.ShownOf(description, name)) is { Length: > 0 } text)
+            if (FormatValue(SqlResponses.GetDisplayValue(description, name)) is { Length: > 0 } text)
             {
                 screen.WriteLine($"{name,-20} {text}");
             }
         }
     }
 
-    private static string TextOf(JsonElement value) => value.ValueKind switch
+    private static string FormatValue(JsonElement value) => value.ValueKind switch
     {
         JsonValueKind.Undefined or JsonValueKind.Null => "",
         JsonValueKind.True => "true",
         JsonValueKind.False => "false",
-        JsonValueKind.Array => string.Join(", ", value.EnumerateArray().Select(TextOf)),
-        JsonValueKind.Object => string.Join(", ", value.EnumerateObject().Select(property => $"{property.Name}: {TextOf(property.Value)}")),
+        JsonValueKind.Array => string.Join(", ", value.EnumerateArray().Select(FormatValue)),
+        JsonValueKind.Object => string.Join(", ", value.EnumerateObject().Select(property => $"{property.Name}: {FormatValue(property.Value)}")),
         _ => value.ToString(),
     };
 }

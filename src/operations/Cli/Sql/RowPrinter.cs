@@ -24,47 +24,47 @@ internal sealed class RowPrinter(Screen screen, OutputFormat format, TableSettin
     /// <summary>How many rows are sampled to choose the column widths of a table.</summary>
     private const int MaxSample = 200;
 
-    private static readonly JsonWriterOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonWriterOptions JsonOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private readonly string[] _headers = [.. columns.Select(column => column.Name)];
     private readonly List<IReadOnlyList<string>> _sample = [];
     private TextTable? _table;
-    private long _rows;
+    private long _rowCount;
 
     /// <summary>The text of a value outside JSON.</summary>
-    public static string TextOf(JsonElement value) => value.ValueKind == JsonValueKind.String ? value.GetString()! : value.GetRawText();
+    public static string FormatValue(JsonElement value) => value.ValueKind == JsonValueKind.String ? value.GetString()! : value.GetRawText();
 
     /// <summary>A line of CSV (RFC 4180). No value becomes a formula when a spreadsheet opens it.</summary>
-    public static string CsvOf(IEnumerable<string> values) =>
+    public static string FormatCsvLine(IEnumerable<string> values) =>
         string.Join(',', values.Select(RecordExport.WithoutFormula).Select(QuoteCsvField));
 
     public void Write(SqlRow row)
     {
-        if (format == OutputFormat.Csv && _rows == 0)
+        if (format == OutputFormat.Csv && _rowCount == 0)
         {
-            screen.WriteData(CsvOf(_headers));
+            screen.WriteData(FormatCsvLine(_headers));
         }
 
-        _rows++;
+        _rowCount++;
         var values = Enumerable.Range(0, columns.Count).Select(column => row[column]);
         if (format == OutputFormat.Json)
         {
-            screen.WriteData(JsonOf(row));
+            screen.WriteData(FormatJsonRow(row));
         }
         else if (format == OutputFormat.Csv)
         {
-            screen.WriteData(CsvOf(values.Select(value => value.ValueKind == JsonValueKind.Null ? "" : TextOf(value))));
+            screen.WriteData(FormatCsvLine(values.Select(value => value.ValueKind == JsonValueKind.Null ? "" : FormatValue(value))));
         }
         else if (_table is not null)
         {
-            screen.WriteLine(_table.Row([.. values.Select(TextOf)]));
+            screen.WriteLine(_table.FormatRow([.. values.Select(FormatValue)]));
         }
         else
         {
-            _sample.Add([.. values.Select(TextOf)]);
+            _sample.Add([.. values.Select(FormatValue)]);
             if (_sample.Count == MaxSample)
             {
-                Show(hasAllRows: false);
+                StartTableFromSample(hasAllRows: false);
             }
         }
     }
@@ -72,29 +72,29 @@ internal sealed class RowPrinter(Screen screen, OutputFormat format, TableSettin
     /// <summary>
     /// Prints the rows that were held back for sampling. For a push query it prints at least the header, to show that the query has started.
     /// </summary>
-    public void Pause()
+    public void FlushSample()
     {
         var needsHeader = goesOn && _table is null && format == OutputFormat.Table;
         if (_sample.Count > 0 || needsHeader)
         {
-            Show(hasAllRows: false);
+            StartTableFromSample(hasAllRows: false);
         }
     }
 
     public void End()
     {
-        if (format == OutputFormat.Csv && _rows == 0)
+        if (format == OutputFormat.Csv && _rowCount == 0)
         {
-            screen.WriteData(CsvOf(_headers));
+            screen.WriteData(FormatCsvLine(_headers));
         }
         else if (format == OutputFormat.Table)
         {
             if (_table is null)
             {
-                Show(hasAllRows: true);
+                StartTableFromSample(hasAllRows: true);
             }
 
-            screen.WriteLine(_rows == 1 ? "1 row" : $"{_rows} rows");
+            screen.WriteLine(_rowCount == 1 ? "1 row" : $"{_rowCount} rows");
         }
     }
 
@@ -109,23 +109,23 @@ internal sealed class RowPrinter(Screen screen, OutputFormat format, TableSettin
         return $"\"{escaped}\"";
     }
 
-    private void Show(bool hasAllRows)
+    private void StartTableFromSample(bool hasAllRows)
     {
         var areNumbers = columns.Select(column => column.Type.Split('(')[0] is "INTEGER" or "BIGINT" or "DOUBLE" or "DECIMAL").ToArray();
         _table = new TextTable(_headers, areNumbers, _sample, screen.Width, fills: !hasAllRows, settings);
         screen.WriteLine(_table.Head);
         foreach (var row in _sample)
         {
-            screen.WriteLine(_table.Row(row));
+            screen.WriteLine(_table.FormatRow(row));
         }
 
         _sample.Clear();
     }
 
-    private string JsonOf(SqlRow row)
+    private string FormatJsonRow(SqlRow row)
     {
         using var json = new MemoryStream();
-        using (var writer = new Utf8JsonWriter(json, Plain))
+        using (var writer = new Utf8JsonWriter(json, JsonOptions))
         {
             writer.WriteStartObject();
             for (var i = 0; i < columns.Count; i++)

@@ -4,28 +4,28 @@ namespace Milena.Cli.Sql;
 /// <param name="width">Returns the terminal's width in columns; null if the output is not a terminal.</param>
 internal sealed class Screen(Terminal terminal, Func<int>? width) : IDisposable
 {
-    private const int Narrowest = 20;
+    private const int MinWidth = 20;
 
     private StreamWriter? _spool;
 
     public bool IsTerminal => width is not null;
 
     /// <summary>How wide a table may be.</summary>
-    public int Width => width is null ? int.MaxValue : Math.Max(width(), Narrowest);
+    public int Width => width is null ? int.MaxValue : Math.Max(width(), MinWidth);
 
     /// <summary>The name of the file into which the session is spooled.</summary>
     public string? Spool { get; private set; }
 
     /// <summary>Writes any text, with control characters escaped.</summary>
-    public void WriteLine(string text = "") => WriteSafe(SafeText.Lines(text), terminal.Output);
+    public void WriteLine(string text = "") => WriteAndSpool(SafeText.Lines(text), terminal.Output);
 
     /// <summary>Writes data for another program. Control characters are escaped only on a terminal.</summary>
-    public void WriteData(string text) => WriteSafe(IsTerminal ? SafeText.Lines(text) : text, terminal.Output);
+    public void WriteData(string text) => WriteAndSpool(IsTerminal ? SafeText.Lines(text) : text, terminal.Output);
 
-    public void WriteError(string text) => WriteSafe(SafeText.Lines(text), terminal.Errors);
+    public void WriteError(string text) => WriteAndSpool(SafeText.Lines(text), terminal.Errors);
 
     /// <summary>Notes in the spool file what was typed.</summary>
-    public void Typed(string statement) => Record($"sql> {statement}");
+    public void SpoolInput(string statement) => WriteToSpool($"sql> {statement}");
 
     /// <exception cref="IOException">The file cannot be written.</exception>
     public void StartSpool(string file)
@@ -53,7 +53,7 @@ internal sealed class Screen(Terminal terminal, Func<int>? width) : IDisposable
 
     public void Dispose() => StopSpool();
 
-    private void WriteSafe(string text, TextWriter writer)
+    private void WriteAndSpool(string text, TextWriter writer)
     {
         try
         {
@@ -64,10 +64,10 @@ internal sealed class Screen(Terminal terminal, Func<int>? width) : IDisposable
             throw new OutputClosedException(e);
         }
 
-        Record(text);
+        WriteToSpool(text);
     }
 
-    private void Record(string text)
+    private void WriteToSpool(string text)
     {
         try
         {

@@ -34,13 +34,13 @@ internal sealed partial class ShellCommands(SqlShell shell, Screen screen)
         """;
 
     /// <summary>Whether a line is such a command, and so needs no semicolon.</summary>
-    public static bool Matches(string text) => Command().IsMatch(text);
+    public static bool IsShellCommand(string text) => Command().IsMatch(text);
 
     /// <returns>False if the statement is not a shell command.</returns>
     /// <exception cref="ShellException">It is a shell command with invalid arguments.</exception>
     public async Task<bool> TryRunAsync(string statement, CancellationToken cancellation)
     {
-        if (!Matches(statement))
+        if (!IsShellCommand(statement))
         {
             return false;
         }
@@ -68,10 +68,10 @@ internal sealed partial class ShellCommands(SqlShell shell, Screen screen)
 
                 break;
             case ("output", []):
-                screen.WriteLine($"The output is {NameOf(shell.Format)}.");
+                screen.WriteLine($"The output is {GetFormatName(shell.Format)}.");
                 break;
             case ("output", [var format]):
-                shell.Format = FormatOf(format) ?? throw new ShellException($"'{format}' is no output. There are TABULAR, JSON and CSV.");
+                shell.Format = ParseFormat(format) ?? throw new ShellException($"'{format}' is no output. There are TABULAR, JSON and CSV.");
                 break;
             case ("run", [_, var file]):
                 await shell.RunScriptAsync(file, cancellation);
@@ -96,7 +96,7 @@ internal sealed partial class ShellCommands(SqlShell shell, Screen screen)
                 await WriteVersionAsync(cancellation);
                 break;
             case ("set", [_, var setting, var value]):
-                Set(setting.ToUpperInvariant(), value);
+                ChangeTableSetting(setting.ToUpperInvariant(), value);
                 break;
             default:
                 throw new ShellException($"'{statement.Trim()}' is not understood. Try: help");
@@ -106,7 +106,7 @@ internal sealed partial class ShellCommands(SqlShell shell, Screen screen)
     }
 
     /// <returns>Null if the name is not a format.</returns>
-    public static OutputFormat? FormatOf(string name) => name.ToUpperInvariant() switch
+    public static OutputFormat? ParseFormat(string name) => name.ToUpperInvariant() switch
     {
         "TABULAR" or "TABLE" => OutputFormat.Table,
         "JSON" => OutputFormat.Json,
@@ -127,7 +127,7 @@ internal sealed partial class ShellCommands(SqlShell shell, Screen screen)
         return quoted.Success ? quoted.Value.Replace("''", "'", StringComparison.Ordinal) : word.Value;
     }
 
-    private static string NameOf(OutputFormat format) => format == OutputFormat.Table ? "TABULAR" : format.ToString().ToUpperInvariant();
+    private static string GetFormatName(OutputFormat format) => format == OutputFormat.Table ? "TABULAR" : format.ToString().ToUpperInvariant();
 
     private void StartSpool(string file)
     {
@@ -141,7 +141,7 @@ internal sealed partial class ShellCommands(SqlShell shell, Screen screen)
         }
     }
 
-    private void Set(string setting, string value) => shell.Table = (setting, value.ToUpperInvariant()) switch
+    private void ChangeTableSetting(string setting, string value) => shell.Table = (setting, value.ToUpperInvariant()) switch
     {
         ("WRAP", "ON") => shell.Table with { Wraps = true },
         ("WRAP", "OFF") => shell.Table with { Wraps = false },

@@ -53,12 +53,12 @@ public sealed class SqlCommand : ICommand
         var scripts = ReadScripts(options, screen);
         if (scripts.Count > 0)
         {
-            return await RunAllAsync(shell, screen, scripts);
+            return await RunScriptsAsync(shell, screen, scripts);
         }
 
         if (Console.IsInputRedirected || Console.IsOutputRedirected)
         {
-            return await RunAllAsync(shell, screen, [(OpenInput(screen), null)]);
+            return await RunScriptsAsync(shell, screen, [(OpenInput(screen), null)]);
         }
 
         return await RunInteractiveAsync(shell, screen);
@@ -101,7 +101,7 @@ public sealed class SqlCommand : ICommand
             return OutputFormat.Table;
         }
 
-        return ShellCommands.FormatOf(output)
+        return ShellCommands.ParseFormat(output)
             ?? throw new CommandException($"--output is table, json or csv, not '{output}'.{Hints.For(output, "table", "json", "csv")}");
     }
 
@@ -143,7 +143,7 @@ public sealed class SqlCommand : ICommand
         input.CopyTo(bytes);
         try
         {
-            return new StringReader(TextFile.Decode(bytes.ToArray(), Comments.Sql, UserFiles.About(Name, screen.WriteError)));
+            return new StringReader(TextFile.Decode(bytes.ToArray(), Comments.Sql, UserFiles.PrefixWithFileName(Name, screen.WriteError)));
         }
         catch (EncodingException e)
         {
@@ -166,7 +166,7 @@ public sealed class SqlCommand : ICommand
         return output.CanSeek ? null : new StreamWriter(output, new UTF8Encoding(false)) { AutoFlush = true };
     }
 
-    private static async Task<int> RunAllAsync(SqlShell shell, Screen screen, IReadOnlyList<(TextReader Text, string? File)> scripts)
+    private static async Task<int> RunScriptsAsync(SqlShell shell, Screen screen, IReadOnlyList<(TextReader Text, string? File)> scripts)
     {
         using var stop = new CancellationTokenSource();
         void HandleStopSignal(PosixSignalContext signal)
@@ -181,7 +181,7 @@ public sealed class SqlCommand : ICommand
         {
             using (script)
             {
-                var exitCode = await TryAsync(shell.Server, screen, "milena: ", () => shell.RunAsync(script, file, stop.Token));
+                var exitCode = await RunAndReportErrorsAsync(shell.Server, screen, "milena: ", () => shell.RunAsync(script, file, stop.Token));
                 if (exitCode != ExitCodes.Success)
                 {
                     return exitCode;
@@ -199,7 +199,7 @@ public sealed class SqlCommand : ICommand
 
     private static async Task<int> RunInteractiveAsync(SqlShell shell, Screen screen)
     {
-        await TryAsync(shell.Server, screen, "", () => shell.RunAsync(new StringReader("version"), null, CancellationToken.None));
+        await RunAndReportErrorsAsync(shell.Server, screen, "", () => shell.RunAsync(new StringReader("version"), null, CancellationToken.None));
         screen.WriteLine("Statements end with a semicolon. For more: help");
         var completion = new Completion(() => shell.Client);
         await using var editor = new LineEditor(completion);
@@ -209,8 +209,8 @@ public sealed class SqlCommand : ICommand
             if (!string.IsNullOrWhiteSpace(text))
             {
                 shell.History.Add(text);
-                await TryAsync(shell.Server, screen, "", () => shell.RunAsync(new StringReader(text), null, interrupt));
-                completion.Forget();
+                await RunAndReportErrorsAsync(shell.Server, screen, "", () => shell.RunAsync(new StringReader(text), null, interrupt));
+                completion.ClearCache();
             }
         }
 
@@ -218,7 +218,7 @@ public sealed class SqlCommand : ICommand
     }
 
     /// <summary>Runs an action, prints its error if any, and returns the exit code.</summary>
-    internal static async Task<int> TryAsync(Uri server, Screen screen, string prefix, Func<Task> run)
+    internal static async Task<int> RunAndReportErrorsAsync(Uri server, Screen screen, string prefix, Func<Task> run)
     {
         try
         {

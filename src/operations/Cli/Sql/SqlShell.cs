@@ -12,10 +12,10 @@ namespace Milena.Cli.Sql;
 /// </remarks>
 internal sealed partial class SqlShell : IDisposable
 {
-    private const int MaxScripts = 10;
+    private const int MaxScriptDepth = 10;
 
     /// <summary>How long to wait for more rows before the column widths of a table are fixed.</summary>
-    private static readonly TimeSpan PauseOfRows = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan RowSampleTimeout = TimeSpan.FromMilliseconds(200);
 
     private readonly Screen _screen;
     private readonly ShellCommands _commands;
@@ -27,7 +27,7 @@ internal sealed partial class SqlShell : IDisposable
     private readonly ClientSettings _settings;
     private HttpClient _http;
     private SqlClient _client;
-    private int _scripts;
+    private int _scriptDepth;
 
     /// <param name="settings">The login, where the address has none, and certificates; null for neither.</param>
     /// <exception cref="ArgumentException">The address is invalid.</exception>
@@ -130,12 +130,12 @@ internal sealed partial class SqlShell : IDisposable
 
     public async Task RunScriptAsync(string file, CancellationToken cancellation)
     {
-        if (_scripts == MaxScripts)
+        if (_scriptDepth == MaxScriptDepth)
         {
-            throw new ShellException($"More than {MaxScripts} scripts run each other. The last one is {file}.");
+            throw new ShellException($"More than {MaxScriptDepth} scripts run each other. The last one is {file}.");
         }
 
-        _scripts++;
+        _scriptDepth++;
         try
         {
             using var script = new StringReader(UserFiles.ReadText(file, Comments.Sql, _screen.WriteError));
@@ -147,13 +147,13 @@ internal sealed partial class SqlShell : IDisposable
         }
         finally
         {
-            _scripts--;
+            _scriptDepth--;
         }
     }
 
     private async Task RunStatementAsync(string input, CancellationToken cancellation)
     {
-        _screen.Typed(input);
+        _screen.SpoolInput(input);
         if (await _commands.TryRunAsync(input, cancellation))
         {
             return;
@@ -162,7 +162,7 @@ internal sealed partial class SqlShell : IDisposable
         var statement = _variables.Substitute(input);
         if (Query().IsMatch(statement))
         {
-            await QueryAsync(statement, cancellation);
+            await RunQueryAsync(statement, cancellation);
         }
         else if (Print().IsMatch(statement))
         {
@@ -181,7 +181,7 @@ internal sealed partial class SqlShell : IDisposable
         }
     }
 
-    private async Task QueryAsync(string statement, CancellationToken cancellation)
+    private async Task RunQueryAsync(string statement, CancellationToken cancellation)
     {
         await using var query = await Client.OpenQueryAsync(statement, cancellation);
         var printer = new RowPrinter(_screen, Format, Table, query.Columns, IsPushQuery().IsMatch(statement));
@@ -208,9 +208,9 @@ internal sealed partial class SqlShell : IDisposable
             while (true)
             {
                 var next = rows.MoveNextAsync().AsTask();
-                if (!next.IsCompleted && await Task.WhenAny(next, Task.Delay(PauseOfRows, CancellationToken.None)) != next)
+                if (!next.IsCompleted && await Task.WhenAny(next, Task.Delay(RowSampleTimeout, CancellationToken.None)) != next)
                 {
-                    printer.Pause();
+                    printer.FlushSample();
                 }
 
                 if (!await next)
@@ -234,18 +234,18 @@ internal sealed partial class SqlShell : IDisposable
     {
         if (Set().Match(statement) is { Success: true } set)
         {
-            var property = TextOf(set.Groups[1]);
+            var property = UnescapeLiteral(set.Groups[1]);
             if (await Client.CheckPropertyAsync(property, cancellation) is { } warning)
             {
                 _settingWarnings.Add(warning);
                 _screen.WriteError($"Warning: {warning}");
             }
 
-            _properties[property] = TextOf(set.Groups[2]);
+            _properties[property] = UnescapeLiteral(set.Groups[2]);
         }
         else if (Unset().Match(statement) is { Success: true } unset)
         {
-            var property = TextOf(unset.Groups[1]);
+            var property = UnescapeLiteral(unset.Groups[1]);
             if (!_properties.Remove(property))
             {
                 throw new ShellException($"The setting '{property}' was not set in this session.");
@@ -253,7 +253,7 @@ internal sealed partial class SqlShell : IDisposable
         }
         else if (Define().Match(statement) is { Success: true } define)
         {
-            _variables.Define(define.Groups[1].Value, TextOf(define.Groups[2]));
+            _variables.Define(define.Groups[1].Value, UnescapeLiteral(define.Groups[2]));
         }
         else if (Undefine().Match(statement) is { Success: true } undefine)
         {
@@ -276,7 +276,7 @@ internal sealed partial class SqlShell : IDisposable
         return true;
     }
 
-    private static string TextOf(Group quoted) => quoted.Value.Replace("''", "'", StringComparison.Ordinal);
+    private static string UnescapeLiteral(Group quoted) => quoted.Value.Replace("''", "'", StringComparison.Ordinal);
 
     [GeneratedRegex(@"^\s*((SELECT|WITH)\b|\()", RegexOptions.IgnoreCase)]
     private static partial Regex Query();

@@ -42,7 +42,7 @@ internal static class StatementReader
             }
 
             // Check only text that began on this line, so that a long statement is not scanned again for each line.
-            if (pending.Length <= line.Length + 1 && ShellCommands.Matches(pending.ToString()))
+            if (pending.Length <= line.Length + 1 && ShellCommands.IsShellCommand(pending.ToString()))
             {
                 yield return (pending.ToString().Trim(), start);
                 pending = new StringBuilder();
@@ -66,6 +66,6 @@ internal static class StatementReader
             scanner.Read(character);
         }
 
-        return scanner is { Last: ';' or '\0', Place: SqlRegion.Code or SqlRegion.LineComment } || ShellCommands.Matches(text);
+        return scanner is { Last: ';' or '\0', Place: SqlRegion.Code or SqlRegion.LineComment } || ShellCommands.IsShellCommand(text);
     }
 }

@@ -8,8 +8,8 @@ namespace Milena.Cli.Sql;
 internal sealed class TextTable
 {
     private const string Separator = " | ";
-    private const string Cut = "...";
-    private const int Narrowest = 5;
+    private const string Ellipsis = "...";
+    private const int MinColumnWidth = 5;
 
     /// <summary>The margins on the left and on the right of the table, together.</summary>
     private const int MarginsWidth = 2;
@@ -43,24 +43,24 @@ internal sealed class TextTable
         else if (width < int.MaxValue)
         {
             var separatorsWidth = Separator.Length * (headers.Count - 1);
-            Fit(width - separatorsWidth - MarginsWidth, fills);
+            FitColumnWidths(width - separatorsWidth - MarginsWidth, fills);
         }
     }
 
     /// <summary>The names of the columns, and a line below.</summary>
-    public string Head => $"{Row(_headers, isHead: true)}\n-{string.Join("-+-", _widths.Select(width => new string('-', width)))}-";
+    public string Head => $"{FormatRow(_headers, isHead: true)}\n-{string.Join("-+-", _widths.Select(width => new string('-', width)))}-";
 
-    public string Row(IReadOnlyList<string> values) => Row(values, isHead: false);
+    public string FormatRow(IReadOnlyList<string> values) => FormatRow(values, isHead: false);
 
     /// <summary>How many columns of a terminal a text takes.</summary>
-    private static int WidthOf(string text) => new FormattedString(text).GetUnicodeWidth();
+    private static int MeasureWidth(string text) => new FormattedString(text).GetUnicodeWidth();
 
     private static int MeasureColumn(string header, IReadOnlyList<IReadOnlyList<string>> sample, int column) =>
-        sample.Select(row => row[column]).Prepend(header).Max(value => WidthOf(SafeText.Line(value)));
+        sample.Select(row => row[column]).Prepend(header).Max(value => MeasureWidth(SafeText.Line(value)));
 
-    private string Row(IReadOnlyList<string> values, bool isHead)
+    private string FormatRow(IReadOnlyList<string> values, bool isHead)
     {
-        var cells = values.Select((value, column) => Divide(SafeText.Line(value), _widths[column])).ToArray();
+        var cells = values.Select((value, column) => WrapText(SafeText.Line(value), _widths[column])).ToArray();
         var lines = _wraps || isHead ? cells.Max(cell => cell.Count) : 1;
         var text = new StringBuilder();
         for (var line = 0; line < lines; line++)
@@ -71,10 +71,10 @@ internal sealed class TextTable
                 var part = line < cells[column].Count ? cells[column][line] : "";
                 if (lines < cells[column].Count)
                 {
-                    part = $"{Divide(part, _widths[column] - Cut.Length)[0]}{Cut}";
+                    part = $"{WrapText(part, _widths[column] - Ellipsis.Length)[0]}{Ellipsis}";
                 }
 
-                var blanks = new string(' ', Math.Max(0, _widths[column] - WidthOf(part)));
+                var blanks = new string(' ', Math.Max(0, _widths[column] - MeasureWidth(part)));
                 if (column > 0)
                 {
                     text.Append(Separator);
@@ -99,9 +99,9 @@ internal sealed class TextTable
     }
 
     /// <summary>Splits a string into parts no wider than a column, never within a character.</summary>
-    private static List<string> Divide(string text, int width)
+    private static List<string> WrapText(string text, int width)
     {
-        if (text.Length <= width && WidthOf(text) <= width)
+        if (text.Length <= width && MeasureWidth(text) <= width)
         {
             return [text];
         }
@@ -112,7 +112,7 @@ internal sealed class TextTable
         for (var position = 0; position < text.Length;)
         {
             var length = StringInfo.GetNextTextElementLength(text, position);
-            var characterWidth = WidthOf(text.Substring(position, length));
+            var characterWidth = MeasureWidth(text.Substring(position, length));
             if (partWidth + characterWidth > width && position > start)
             {
                 parts.Add(text[start..position]);
@@ -129,13 +129,13 @@ internal sealed class TextTable
     }
 
     /// <summary>Shrinks the widest columns first, so that narrow ones keep their values on one line.</summary>
-    private void Fit(int capacity, bool fills)
+    private void FitColumnWidths(int capacity, bool fills)
     {
-        while (_widths.Sum() > capacity && _widths.Max() > Narrowest)
+        while (_widths.Sum() > capacity && _widths.Max() > MinColumnWidth)
         {
             var widest = _widths.Max();
             var widestCount = _widths.Count(width => width == widest);
-            var secondWidest = _widths.Where(width => width < widest).Append(Narrowest).Max();
+            var secondWidest = _widths.Where(width => width < widest).Append(MinColumnWidth).Max();
             var excessPerColumn = (_widths.Sum() - capacity + widestCount - 1) / widestCount;
             var reduction = Math.Max(Math.Min(widest - secondWidest, excessPerColumn), 1);
             for (var i = 0; i < _widths.Length; i++)

@@ -32,7 +32,7 @@ internal static class Cell
 
     public static bool IsNumber(object? value) => value is int or long or short or double or ByteCount;
 
-    public static string Text(object? value) => value switch
+    public static string FormatText(object? value) => value switch
     {
         null or "" => None,
         string text => SafeText.Line(text),
@@ -89,7 +89,7 @@ internal static class Cell
     }
 
     /// <summary>The name of a property: <c>in sync</c> is <c>inSync</c>.</summary>
-    public static string Property(string name)
+    public static string ToPropertyName(string name)
     {
         var property = new StringBuilder(name.Length);
         for (var i = 0; i < name.Length; i++)
@@ -106,7 +106,7 @@ internal static class Cell
 
     private static string FormatList(IEnumerable values)
     {
-        var list = string.Join(',', values.Cast<object?>().Select(Text));
+        var list = string.Join(',', values.Cast<object?>().Select(FormatText));
         return list.Length > 0 ? list : None;
     }
 }

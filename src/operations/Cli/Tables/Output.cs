@@ -21,12 +21,12 @@ internal sealed class Output(TextWriter writer, bool isJson)
 
     /// <summary>The rows of a list.</summary>
     /// <param name="whenEmpty">What people read when there are no rows.</param>
-    public void Rows<T>(IReadOnlyCollection<T> rows, string whenEmpty, params IReadOnlyList<Column<T>> columns)
+    public void WriteRows<T>(IReadOnlyCollection<T> rows, string whenEmpty, params IReadOnlyList<Column<T>> columns)
     {
         var table = new Table<T>(rows, columns);
         if (isJson)
         {
-            table.WriteRows(Json(), Line);
+            table.WriteRows(GetJsonWriter(), FlushJsonLine);
         }
         else if (rows.Count == 0)
         {
@@ -42,11 +42,11 @@ internal sealed class Output(TextWriter writer, bool isJson)
 
     /// <summary>Prints one item: a line for each field, and then its tables.</summary>
     /// <param name="fields">Values of a kind that <see cref="Cell"/> knows, or an <see cref="ITable"/>.</param>
-    public void Details(params IReadOnlyList<(string Name, object? Value)> fields)
+    public void WriteDetails(params IReadOnlyList<(string Name, object? Value)> fields)
     {
         if (isJson)
         {
-            Object(fields);
+            WriteJsonObject(fields);
             return;
         }
 
@@ -64,7 +64,7 @@ internal sealed class Output(TextWriter writer, bool isJson)
             }
             else
             {
-                text.WriteLine($"{name.PadRight(width)}  {Cell.Text(value)}");
+                text.WriteLine($"{name.PadRight(width)}  {Cell.FormatText(value)}");
             }
         }
 
@@ -74,11 +74,11 @@ internal sealed class Output(TextWriter writer, bool isJson)
     /// <summary>What a command has done.</summary>
     /// <param name="sentence">For people.</param>
     /// <param name="fields">The same for scripts.</param>
-    public void Done(string sentence, params IReadOnlyList<(string Name, object? Value)> fields)
+    public void WriteResult(string sentence, params IReadOnlyList<(string Name, object? Value)> fields)
     {
         if (isJson)
         {
-            Object(fields);
+            WriteJsonObject(fields);
         }
         else
         {
@@ -88,21 +88,21 @@ internal sealed class Output(TextWriter writer, bool isJson)
 
     public void Flush() => writer.Flush();
 
-    private void Object(IReadOnlyList<(string Name, object? Value)> fields)
+    private void WriteJsonObject(IReadOnlyList<(string Name, object? Value)> fields)
     {
-        var json = Json();
+        var json = GetJsonWriter();
         json.WriteStartObject();
         foreach (var (name, value) in fields)
         {
-            json.WritePropertyName(Cell.Property(name));
+            json.WritePropertyName(Cell.ToPropertyName(name));
             Cell.Write(json, value);
         }
 
         json.WriteEndObject();
-        Line();
+        FlushJsonLine();
     }
 
-    private Utf8JsonWriter Json()
+    private Utf8JsonWriter GetJsonWriter()
     {
         if (_json is null)
         {
@@ -113,7 +113,7 @@ internal sealed class Output(TextWriter writer, bool isJson)
         return _json;
     }
 
-    private void Line()
+    private void FlushJsonLine()
     {
         _json!.Flush();
         writer.WriteLine(Encoding.UTF8.GetString(_buffer!.WrittenSpan));

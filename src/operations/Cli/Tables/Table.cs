@@ -34,7 +34,7 @@ internal sealed class Table<T>(IEnumerable<T> rows, params IReadOnlyList<Column<
             {
                 var value = columns[i].Value(row);
                 areNumbers[i] |= Cell.IsNumber(value);
-                line[i] = Cell.Text(value);
+                line[i] = Cell.FormatText(value);
             }
 
             lines.Add(line);
@@ -111,7 +111,7 @@ internal sealed class Table<T>(IEnumerable<T> rows, params IReadOnlyList<Column<
         json.WriteStartObject();
         foreach (var column in columns)
         {
-            json.WritePropertyName(Cell.Property(column.Name));
+            json.WritePropertyName(Cell.ToPropertyName(column.Name));
             Cell.Write(json, column.Value(row));
         }
 

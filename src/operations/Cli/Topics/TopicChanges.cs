@@ -28,7 +28,7 @@ internal static class TopicChanges
         var dryRun = Options.DryRun();
         return new ClusterCommand("create", "create topics", async session =>
         {
-            var configs = Options.Assignments(session.Get(settings)!);
+            var configs = Options.ParseAssignments(session.Get(settings)!);
             var newTopics = session.Get(names)
                 .Distinct()
                 .Select(name => new NewTopic(name, session.Get(partitions), session.Get(replicas)) { Configs = configs });
@@ -42,18 +42,18 @@ internal static class TopicChanges
                     message += $" with {Count(topic.Partitions, "partition")} on {Count(topic.ReplicationFactor, "broker")}";
                 }
 
-                session.Output.Done(
+                session.Output.WriteResult(
                     $"{message}.",
                     ("topic", name),
                     ("partitions", NullIfUnknown(topic.Partitions)),
                     ("replicas", NullIfUnknown(topic.ReplicationFactor)));
             }
 
-            ThrowBut(created, session.Get(ifMissing) ? ErrorCode.TopicAlreadyExists : null);
+            ThrowOnErrorExcept(created, session.Get(ifMissing) ? ErrorCode.TopicAlreadyExists : null);
         }) { names, partitions, replicas, settings, ifMissing, dryRun };
     }
 
-    public static ClusterCommand Alter()
+    public static ClusterCommand CreateAlterCommand()
     {
         var name = Options.Topic();
         var partitions = new Option<int?>("--partitions", "-p")
@@ -74,7 +74,7 @@ internal static class TopicChanges
             var topic = session.Get(name);
             ConfigChange[] changes =
             [
-                .. Options.Assignments(session.Get(settings)!).Select(assignment => ConfigChange.Set(assignment.Key, assignment.Value)),
+                .. Options.ParseAssignments(session.Get(settings)!).Select(assignment => ConfigChange.Set(assignment.Key, assignment.Value)),
                 .. session.Get(resets)!.Select(ConfigChange.Reset)
             ];
             if (changes.Length == 0 && session.Get(partitions) is null)
@@ -94,11 +94,11 @@ internal static class TopicChanges
                 changed.Add("partitions");
             }
 
-            session.Output.Done($"Changed the topic '{topic}'.", ("topic", topic), ("changed", changed));
+            session.Output.WriteResult($"Changed the topic '{topic}'.", ("topic", topic), ("changed", changed));
         }) { name, partitions, settings, resets, yes };
     }
 
-    public static ClusterCommand Empty()
+    public static ClusterCommand CreateEmptyCommand()
     {
         var names = Options.Topics();
         var before = new Option<string?>("--before")
@@ -109,42 +109,42 @@ internal static class TopicChanges
         var yes = Options.Yes();
         return new ClusterCommand("empty", "delete all records of topics, or older ones; the topics keep their settings", async session =>
         {
-            var topics = await FindAsync(session, session.Get(names)).ConfigureAwait(false);
+            var topics = await DescribeTopicsAsync(session, session.Get(names)).ConfigureAwait(false);
             topics.ThrowIfFailed();
-            var newStartOffsets = await PlacesAsync(session, [.. topics.Values.Values.SelectMany(PartitionsOf)], session.Get(before)).ConfigureAwait(false);
-            var loss = await LossAsync(session, topics.Values.Values, newStartOffsets).ConfigureAwait(false);
+            var newStartOffsets = await FindNewStartOffsetsAsync(session, [.. topics.Values.Values.SelectMany(GetPartitions)], session.Get(before)).ConfigureAwait(false);
+            var loss = await DescribeLossAsync(session, topics.Values.Values, newStartOffsets).ConfigureAwait(false);
             session.Confirm(yes, $"This deletes {loss}.");
             var deleted = await session.Admin.DeleteRecordsAsync(newStartOffsets).ConfigureAwait(false);
             deleted.ThrowIfFailed();
             foreach (var name in topics.Succeeded)
             {
                 var action = session.Has(before) ? "Deleted the older records of" : "Emptied";
-                session.Output.Done($"{action} the topic '{name}'.", ("topic", name));
+                session.Output.WriteResult($"{action} the topic '{name}'.", ("topic", name));
             }
         }) { names, before, yes };
     }
 
-    public static ClusterCommand Delete()
+    public static ClusterCommand CreateDeleteCommand()
     {
         var names = Options.Topics();
         var ifExists = new Option<bool>("--if-exists") { Description = "do not fail where a topic does not exist" };
         var yes = Options.Yes();
         return new ClusterCommand("delete", "delete topics and their records", async session =>
         {
-            var topics = await FindAsync(session, session.Get(names)).ConfigureAwait(false);
-            ThrowBut(topics, session.Get(ifExists) ? ErrorCode.UnknownTopicOrPartition : null);
+            var topics = await DescribeTopicsAsync(session, session.Get(names)).ConfigureAwait(false);
+            ThrowOnErrorExcept(topics, session.Get(ifExists) ? ErrorCode.UnknownTopicOrPartition : null);
             if (topics.Succeeded.Count == 0)
             {
                 return;
             }
 
             var quotedNames = string.Join(", ", topics.Succeeded.Select(name => $"'{name}'"));
-            var loss = await LossAsync(session, topics.Values.Values).ConfigureAwait(false);
+            var loss = await DescribeLossAsync(session, topics.Values.Values).ConfigureAwait(false);
             session.Confirm(yes, $"This deletes {quotedNames} with {loss}.");
             var deleted = await session.Admin.DeleteTopicsAsync(topics.Succeeded).ConfigureAwait(false);
             foreach (var name in deleted.Succeeded)
             {
-                session.Output.Done($"Deleted the topic '{name}'.", ("topic", name));
+                session.Output.WriteResult($"Deleted the topic '{name}'.", ("topic", name));
             }
 
             deleted.ThrowIfFailed();
@@ -154,7 +154,7 @@ internal static class TopicChanges
     private static int? NullIfUnknown(int count) => count > 0 ? count : null;
 
     /// <summary>The new start offset of each partition; null to delete all its records.</summary>
-    private static async Task<Dictionary<TopicPartition, long?>> PlacesAsync(Session session, List<TopicPartition> partitions, string? before)
+    private static async Task<Dictionary<TopicPartition, long?>> FindNewStartOffsetsAsync(Session session, List<TopicPartition> partitions, string? before)
     {
         if (before is null)
         {
@@ -180,12 +180,12 @@ internal static class TopicChanges
         return partitions.ToDictionary(partition => partition, partition => (long?)(offsetsAtTime[partition].Offset ?? ends[partition].Offset));
     }
 
-    private static Task<Results<string, TopicDescription>> FindAsync(Session session, string[] names) =>
+    private static Task<Results<string, TopicDescription>> DescribeTopicsAsync(Session session, string[] names) =>
         session.Admin.DescribeTopicsAsync(names.Distinct());
 
     /// <summary>Describes what would be deleted, in records and partitions.</summary>
     /// <param name="before">The new start offsets; null if all records are deleted.</param>
-    private static async Task<string> LossAsync(
+    private static async Task<string> DescribeLossAsync(
         Session session, IEnumerable<TopicDescription> topics, IReadOnlyDictionary<TopicPartition, long?>? before = null)
     {
         var topicList = topics.ToList();
@@ -211,11 +211,11 @@ internal static class TopicChanges
         return offsets.Values;
     }
 
-    private static IEnumerable<TopicPartition> PartitionsOf(TopicDescription topic) =>
+    private static IEnumerable<TopicPartition> GetPartitions(TopicDescription topic) =>
         topic.Partitions.Select(partition => new TopicPartition(topic.Name, partition.Partition));
 
     /// <exception cref="ClientException">There is an error other than the accepted one.</exception>
-    private static void ThrowBut(Results<string> results, ErrorCode? accepted)
+    private static void ThrowOnErrorExcept(Results<string> results, ErrorCode? accepted)
     {
         if (results.Errors.Values.Any(error => error.Code != accepted))
         {

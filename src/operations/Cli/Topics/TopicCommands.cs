@@ -18,10 +18,10 @@ internal static class TopicCommands
 
     public static Command Create() => new("topic")
     {
-        List(), Describe(), TopicChanges.Create(), TopicChanges.Alter(), TopicChanges.Empty(), TopicChanges.Delete(), TopicSchedulesCommand.Create(),
+        CreateListCommand(), CreateDescribeCommand(), TopicChanges.Create(), TopicChanges.CreateAlterCommand(), TopicChanges.CreateEmptyCommand(), TopicChanges.CreateDeleteCommand(), TopicSchedulesCommand.Create(),
     };
 
-    private static ClusterCommand List()
+    private static ClusterCommand CreateListCommand()
     {
         var pattern = new Argument<string?>("PATTERN")
         {
@@ -34,7 +34,7 @@ internal static class TopicCommands
         return new ClusterCommand("list", "list topics", async session =>
         {
             var listed = await session.Admin.ListTopicsAsync(session.Get(internals)).ConfigureAwait(false);
-            var names = listed.Select(topic => topic.Name).Where(Matcher(session.Get(pattern))).ToList();
+            var names = listed.Select(topic => topic.Name).Where(CreateNameMatcher(session.Get(pattern))).ToList();
             var described = await session.Admin.DescribeTopicsAsync(names).ConfigureAwait(false);
             var needsAllBrokers = session.Get(bySize) || session.Get(unhealthy);
             var reader = needsAllBrokers ? session.Health : session.Health.WithTimeout(ListTimeout);
@@ -63,7 +63,7 @@ internal static class TopicCommands
             var emptyMessage = await session
                 .DescribeEmptyAsync(AclResourceType.Topic, listed.Count, GetEmptyMessage(session.Get(unhealthy), listed.Count))
                 .ConfigureAwait(false);
-            session.Output.Rows(topics, emptyMessage, columns);
+            session.Output.WriteRows(topics, emptyMessage, columns);
         }, "The size is that of one replica of each partition.") { pattern, internals, unhealthy, bySize };
     }
 
@@ -77,7 +77,7 @@ internal static class TopicCommands
         return topicCount > 0 ? "No topic matches." : "There are no topics. Try: milena topic create NAME";
     }
 
-    private static ClusterCommand Describe()
+    private static ClusterCommand CreateDescribeCommand()
     {
         var names = Options.Topics();
         return new ClusterCommand("describe", "show the partitions and settings of topics", async session =>
@@ -88,8 +88,8 @@ internal static class TopicCommands
             foreach (var name in session.Get(names))
             {
                 var topic = described[name];
-                var startsRequest = OffsetsAsync(session.Admin, reachable[name], OffsetSpec.Earliest);
-                var endsRequest = OffsetsAsync(session.Admin, reachable[name], OffsetSpec.Latest);
+                var startsRequest = ListOffsetsAsync(session.Admin, reachable[name], OffsetSpec.Earliest);
+                var endsRequest = ListOffsetsAsync(session.Admin, reachable[name], OffsetSpec.Latest);
                 var settings = await session.Admin.DescribeConfigsAsync(ConfigResource.Topic(name)).ConfigureAwait(false);
                 var starts = await startsRequest.ConfigureAwait(false);
                 var ends = await endsRequest.ConfigureAwait(false);
@@ -98,7 +98,7 @@ internal static class TopicCommands
 
                 // A partition whose offsets are unknown counts as empty.
                 var offsetCount = topic.Partitions.Sum(partition => (GetEndOffset(partition) - GetStartOffset(partition)) ?? 0);
-                session.Output.Details(
+                session.Output.WriteDetails(
                     ("topic", name),
                     ("id", topic.Id.ToString()),
                     ("health", HealthText.OfTopic(health.OfTopic(name))),
@@ -120,12 +120,12 @@ internal static class TopicCommands
         }, "Settings are those that the topic has of its own; 'milena config describe topic NAME' shows all.") { names };
     }
 
-    private static async Task<IReadOnlyDictionary<TopicPartition, FoundOffset>> OffsetsAsync(
+    private static async Task<IReadOnlyDictionary<TopicPartition, FoundOffset>> ListOffsetsAsync(
         AdminClient admin, IEnumerable<TopicPartition> partitions, OffsetSpec spec) =>
         (await admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => spec)).ConfigureAwait(false)).Values;
 
     /// <remarks>Uses no regular expression, because loading the engine takes longer than the command itself.</remarks>
     /// <param name="pattern">Where <c>*</c> stands for any characters; null for all names.</param>
-    internal static Func<string, bool> Matcher(string? pattern) =>
+    internal static Func<string, bool> CreateNameMatcher(string? pattern) =>
         name => pattern is null || FileSystemName.MatchesSimpleExpression(pattern, name, ignoreCase: false);
 }

@@ -26,7 +26,7 @@ internal static class TopicSchedulesCommand
 
             var pending = await new PendingSchedules(session.Client, session.Get(topic))
                 .ReadAsync(session.Get(max) ?? DefaultRows, session.Stopped).ConfigureAwait(false);
-            session.Output.Rows(
+            session.Output.WriteRows(
                 pending,
                 "No record is pending.",
                 new("due", schedule => DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(schedule.DueMs, 0, MaxTimeMs))),

@@ -10,9 +10,9 @@ namespace Milena.Cli.Transactions;
 /// <summary><c>milena transaction</c>: shows transactions, and ends those that block consumers.</summary>
 internal static class TransactionCommands
 {
-    public static Command Create() => new("transaction") { List(), Describe(), Producers(), Hanging(), End(), Abort() };
+    public static Command Create() => new("transaction") { CreateListCommand(), CreateDescribeCommand(), CreateProducersCommand(), CreateHangingCommand(), CreateEndCommand(), CreateAbortCommand() };
 
-    private static ClusterCommand List()
+    private static ClusterCommand CreateListCommand()
     {
         var states = new Option<string[]>("--state")
         {
@@ -28,9 +28,9 @@ internal static class TransactionCommands
         };
         return new ClusterCommand("list", "list transactional producers", async session =>
         {
-            TimeSpan? minDuration = session.Get(longerThan) is { } text ? DateTimeOffset.UtcNow - Before(text) : null;
+            TimeSpan? minDuration = session.Get(longerThan) is { } text ? DateTimeOffset.UtcNow - ParseTimeAgo(text) : null;
             var transactions = await session.Admin.ListTransactionsAsync(session.Get(states), minDuration).ConfigureAwait(false);
-            session.Output.Rows(
+            session.Output.WriteRows(
                 transactions,
                 await session.DescribeEmptyAsync(AclResourceType.TransactionalId, transactions.Count, "There are no such transactional producers.")
                     .ConfigureAwait(false),
@@ -40,15 +40,15 @@ internal static class TransactionCommands
         }) { states, longerThan };
     }
 
-    private static ClusterCommand Describe()
+    private static ClusterCommand CreateDescribeCommand()
     {
-        var names = Names();
+        var names = CreateIdsArgument();
         return new ClusterCommand("describe", "show the newest transaction of producers", async session =>
         {
             var transactions = await session.Admin.DescribeTransactionsAsync(session.Get(names).Distinct()).ConfigureAwait(false);
             foreach (var transaction in transactions.Values.Values)
             {
-                session.Output.Details(
+                session.Output.WriteDetails(
                     ("transactional id", transaction.TransactionalId),
                     ("state", transaction.State),
                     ("producer", transaction.ProducerId),
@@ -62,14 +62,14 @@ internal static class TransactionCommands
         }) { names };
     }
 
-    private static ClusterCommand Producers()
+    private static ClusterCommand CreateProducersCommand()
     {
-        var partitions = Partitions();
+        var partitions = CreatePartitionsArgument();
         return new ClusterCommand("producers", "list the producers that partitions remember", async session =>
         {
             var selectedPartitions = await PartitionText.FindAsync(session.Admin, session.Get(partitions)).ConfigureAwait(false);
             var producers = await session.Admin.DescribeProducersAsync(selectedPartitions.Keys).ConfigureAwait(false);
-            Write(
+            PrintProducers(
                 session,
                 [.. producers.Values.SelectMany(pair => pair.Value.Select(producer => new HangingTransaction(pair.Key, producer)))],
                 "These partitions remember no producers.");
@@ -77,7 +77,7 @@ internal static class TransactionCommands
         }, "Those are idempotent producers, and remembered for a day after their last record.") { partitions };
     }
 
-    private static ClusterCommand Hanging()
+    private static ClusterCommand CreateHangingCommand()
     {
         var partitions = new Argument<string[]>("TOPIC[:N,...]") { Arity = ArgumentArity.ZeroOrMore }.Completing(ClusterNames.Topics);
         var olderThan = new Option<string>("--older-than")
@@ -98,19 +98,19 @@ internal static class TransactionCommands
             var descriptions = await PartitionText.FindAsync(session.Admin, selection).ConfigureAwait(false);
             // Skip partitions without a leader: they cannot be queried, and their consumers are blocked anyway.
             var onlinePartitions = descriptions.Where(pair => pair.Value.Leader is not null).Select(pair => pair.Key);
-            var idleSince = Before(session.Get(olderThan)!);
+            var idleSince = ParseTimeAgo(session.Get(olderThan)!);
             var hanging = await session.Admin.FindHangingTransactionsAsync(onlinePartitions, idleSince).ConfigureAwait(false);
             var emptyMessage = await session.DescribeEmptyAsync(AclResourceType.Topic, selection.Length, "No transaction hangs.")
                 .ConfigureAwait(false);
-            Write(session, hanging, emptyMessage);
+            PrintProducers(session, hanging, emptyMessage);
             return hanging.Count == 0 ? ExitCodes.Success : ExitCodes.Failure;
         }, "Consumers that read only what is committed wait behind them. 'milena transaction abort' ends one. Ends with 1 if there are any.")
         { partitions, olderThan };
     }
 
-    private static ClusterCommand End()
+    private static ClusterCommand CreateEndCommand()
     {
-        var names = Names();
+        var names = CreateIdsArgument();
         var yes = Options.Yes();
         return new ClusterCommand("end", "abort the open transactions of producers, and shut these out", async session =>
         {
@@ -122,14 +122,14 @@ internal static class TransactionCommands
             var ended = await session.Admin.FenceProducersAsync(ids).ConfigureAwait(false);
             foreach (var id in ended.Succeeded)
             {
-                session.Output.Done($"Ended the transactions of '{id}'.", ("transactionalId", id));
+                session.Output.WriteResult($"Ended the transactions of '{id}'.", ("transactionalId", id));
             }
 
             ended.ThrowIfFailed();
         }) { names, yes };
     }
 
-    private static ClusterCommand Abort()
+    private static ClusterCommand CreateAbortCommand()
     {
         var partition = new Argument<string>("TOPIC:N").Completing(ClusterNames.Topics);
         var producer = new Option<long>("--producer") { HelpName = "ID", Required = true, Description = "as 'milena transaction hanging' lists it" };
@@ -152,7 +152,7 @@ internal static class TransactionCommands
 
             session.Confirm(yes, $"This aborts what producer {producerState.ProducerId} has written to {target.Topic}:{target.Partition} since offset {start}.");
             await session.Admin.AbortTransactionAsync(target, producerState).ConfigureAwait(false);
-            session.Output.Done(
+            session.Output.WriteResult(
                 $"Aborted the transaction in {target.Topic}:{target.Partition}.",
                 ("topic", target.Topic),
                 ("partition", target.Partition),
@@ -160,7 +160,7 @@ internal static class TransactionCommands
         }, "For a producer that still runs, use 'milena transaction end'.") { partition, producer, yes };
     }
 
-    private static void Write(Session session, IReadOnlyCollection<HangingTransaction> producers, string whenEmpty) => session.Output.Rows(
+    private static void PrintProducers(Session session, IReadOnlyCollection<HangingTransaction> producers, string whenEmpty) => session.Output.WriteRows(
         producers,
         whenEmpty,
         new("topic", transaction => transaction.Partition.Topic),
@@ -171,9 +171,9 @@ internal static class TransactionCommands
         new("last record", transaction => transaction.Producer.LastTimestamp),
         new("open since offset", transaction => transaction.Producer.TransactionStart));
 
-    private static Argument<string[]> Names() =>
+    private static Argument<string[]> CreateIdsArgument() =>
         new Argument<string[]>("TRANSACTIONAL-ID") { Arity = ArgumentArity.OneOrMore }
-            .Completing(context => ClusterNames.Ask(context, ListTransactionalIdsAsync));
+            .Completing(context => ClusterNames.QueryNames(context, ListTransactionalIdsAsync));
 
     private static async Task<IEnumerable<string>> ListTransactionalIdsAsync(Session session, CancellationToken cancellation)
     {
@@ -181,11 +181,11 @@ internal static class TransactionCommands
         return transactions.Select(transaction => transaction.TransactionalId);
     }
 
-    private static Argument<string[]> Partitions() =>
+    private static Argument<string[]> CreatePartitionsArgument() =>
         new Argument<string[]>("TOPIC[:N,...]") { Arity = ArgumentArity.OneOrMore }.Completing(ClusterNames.Topics);
 
     /// <exception cref="CommandException">The text is not a time.</exception>
-    private static DateTimeOffset Before(string text)
+    private static DateTimeOffset ParseTimeAgo(string text)
     {
         if (!TimeText.TryParse(text, DateTimeOffset.UtcNow, out var time))
         {

@@ -24,17 +24,17 @@ internal sealed class AccessCopier : IMirrorCopier
         }
 
         var administrators = policies.SelectMany(policy => policy.SuperUsers)
-            .Concat((rules ?? []).Where(RuleGuard.Administers).Select(rule => rule.Principal)).ToHashSet();
+            .Concat((rules ?? []).Where(RuleGuard.IsAdministrative).Select(rule => rule.Principal)).ToHashSet();
         var isOpen = policies.Exists(policy => policy.AllowWithoutRule);
 
         // Users come last: a user may log in only when the ACLs that restrict it are there.
-        var aclNotes = await TryAsync("access rules", () => CopyRulesAsync(context, rules, isOpen, cancellation)).ConfigureAwait(false);
-        var quotaNotes = await TryAsync("quotas", () => CopyQuotasAsync(context, cancellation)).ConfigureAwait(false);
-        var userNotes = await TryAsync("users", () => UserCopy.RunAsync(context, administrators, cancellation)).ConfigureAwait(false);
+        var aclNotes = await CopyUnlessRejectedAsync("access rules", () => CopyRulesAsync(context, rules, isOpen, cancellation)).ConfigureAwait(false);
+        var quotaNotes = await CopyUnlessRejectedAsync("quotas", () => CopyQuotasAsync(context, cancellation)).ConfigureAwait(false);
+        var userNotes = await CopyUnlessRejectedAsync("users", () => UserCopy.RunAsync(context, administrators, cancellation)).ConfigureAwait(false);
         return [.. aclNotes, .. quotaNotes, .. userNotes];
     }
 
-    private static async Task<List<MirrorNote>> TryAsync(string subject, Func<Task<List<MirrorNote>>> copy)
+    private static async Task<List<MirrorNote>> CopyUnlessRejectedAsync(string subject, Func<Task<List<MirrorNote>>> copy)
     {
         try
         {
@@ -95,7 +95,7 @@ internal sealed class AccessCopier : IMirrorCopier
         }
 
         notes.AddRange(rejected.Select(entry => new MirrorNote(RuleText.Of(entry.Key), entry.Error.Message, IsWarning: true)));
-        notes.AddRange(sourceRules.Except(ledger.Differences).Select(guard.Reach).OfType<MirrorNote>());
+        notes.AddRange(sourceRules.Except(ledger.Differences).Select(guard.FindEffectOnOwnTopics).OfType<MirrorNote>());
         return notes;
 
         async Task ApplyChangeAsync(LedgerChange<AclRule> change)

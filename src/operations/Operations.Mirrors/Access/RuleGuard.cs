@@ -23,7 +23,7 @@ internal sealed class RuleGuard(IReadOnlyList<AclRule> source, IReadOnlyList<Acl
     public HashSet<string> SwitchedTopics { get; init; } = [];
 
     /// <summary>Whether a rule lets its principal change the rules, or act as a broker.</summary>
-    public static bool Administers(AclRule rule) => rule is
+    public static bool IsAdministrative(AclRule rule) => rule is
     {
         ResourceType: AclResourceType.Cluster,
         Permission: AclPermission.Allow,
@@ -36,15 +36,15 @@ internal sealed class RuleGuard(IReadOnlyList<AclRule> source, IReadOnlyList<Acl
         var reason = rule switch
         {
             { ResourceType: AclResourceType.Cluster, Permission: AclPermission.Deny } => "it could lock out this cluster's administrators",
-            _ when Administers(rule) || rule.ResourceType == AclResourceType.User => "it would let its user administer this cluster or act as others",
-            { ResourceType: AclResourceType.Cluster } when isOpen && !here.Any(IsOfCluster) =>
+            _ when IsAdministrative(rule) || rule.ResourceType == AclResourceType.User => "it would let its user administer this cluster or act as others",
+            { ResourceType: AclResourceType.Cluster } when isOpen && !here.Any(IsClusterRule) =>
                 "the first ACL for the cluster would lock out all other users",
             { ResourceType: AclResourceType.Cluster } when IsLimitedByUncopiedDenial(rule) =>
                 "an ACL that limits it on the source is not copied",
-            _ when IsOf(rule, SwitchedTopics) => "its topic is cut over, and has its own ACLs now",
-            _ when ShutsOutWriters(rule) => "it shuts all writers out of the source, and here they must be let in after the cutover",
-            { Permission: AclPermission.Allow } when IsOf(rule, OwnTopics) => "this cluster has a topic of its own with this name",
-            { Permission: AclPermission.Allow } when IsOfService(rule) => "a topic of this name would belong to this cluster's own services",
+            _ when IsForTopicIn(rule, SwitchedTopics) => "its topic is cut over, and has its own ACLs now",
+            _ when DeniesAllWriters(rule) => "it shuts all writers out of the source, and here they must be let in after the cutover",
+            { Permission: AclPermission.Allow } when IsForTopicIn(rule, OwnTopics) => "this cluster has a topic of its own with this name",
+            { Permission: AclPermission.Allow } when IsForServiceTopic(rule) => "a topic of this name would belong to this cluster's own services",
             _ => null,
         };
         if (reason is null)
@@ -53,8 +53,8 @@ internal sealed class RuleGuard(IReadOnlyList<AclRule> source, IReadOnlyList<Acl
         }
 
         // Clients have more permissions here while a denial is missing, unless it only keeps old writers out of the source.
-        var isWriteOnSwitchedTopic = IsOf(rule, SwitchedTopics) && rule.Operation == AclOperation.Write;
-        var isWarning = rule.Permission == AclPermission.Deny && !ShutsOutWriters(rule) && !isWriteOnSwitchedTopic;
+        var isWriteOnSwitchedTopic = IsForTopicIn(rule, SwitchedTopics) && rule.Operation == AclOperation.Write;
+        var isWarning = rule.Permission == AclPermission.Deny && !DeniesAllWriters(rule) && !isWriteOnSwitchedTopic;
         return new MirrorNote(
             RuleText.Of(rule), $"It is not copied: {reason}. To have it: {RuleText.CommandToAdd(rule)}", IsWarning: isWarning);
     }
@@ -64,7 +64,7 @@ internal sealed class RuleGuard(IReadOnlyList<AclRule> source, IReadOnlyList<Acl
     {
         var reason = rule switch
         {
-            _ when IsOf(rule, SwitchedTopics) => "its topic is cut over, and has its own ACLs now",
+            _ when IsForTopicIn(rule, SwitchedTopics) => "its topic is cut over, and has its own ACLs now",
             _ when isOpen && !IsCoveredByRemainingRule(rule) =>
                 $"without any ACL its resource would be open to all ({AccessPolicy.AllowWithoutRuleSetting})",
             { Permission: AclPermission.Deny } when OverlapsLocalGrant(rule) => "it limits an ACL that was made in this cluster",
@@ -78,21 +78,21 @@ internal sealed class RuleGuard(IReadOnlyList<AclRule> source, IReadOnlyList<Acl
         return new MirrorNote(
             RuleText.Of(rule),
             $"The source no longer has it, but it stays: {reason}. To delete it: {RuleText.CommandToDelete(rule)}",
-            IsWarning: !IsOf(rule, SwitchedTopics));
+            IsWarning: !IsForTopicIn(rule, SwitchedTopics));
     }
 
     /// <summary>Says where a rule for many topics gives rights to topics of this cluster's own; null where it does not.</summary>
-    public MirrorNote? Reach(AclRule rule)
+    public MirrorNote? FindEffectOnOwnTopics(AclRule rule)
     {
         var isTopicGrant = rule is { ResourceType: AclResourceType.Topic, Permission: AclPermission.Allow };
-        var isForManyTopics = rule.Pattern == AclPattern.Prefixed || IsForAll(rule);
+        var isForManyTopics = rule.Pattern == AclPattern.Prefixed || IsWildcard(rule);
         if (!isTopicGrant || !isForManyTopics)
         {
             return null;
         }
 
         var example = OwnTopics
-            .Where(topic => !topic.StartsWith("__", StringComparison.Ordinal) && Fits(rule, topic))
+            .Where(topic => !topic.StartsWith("__", StringComparison.Ordinal) && MatchesResource(rule, topic))
             .Min(StringComparer.Ordinal);
         if (example is null)
         {
@@ -103,23 +103,23 @@ internal sealed class RuleGuard(IReadOnlyList<AclRule> source, IReadOnlyList<Acl
     }
 
     private bool IsLimitedByUncopiedDenial(AclRule rule) => source
-        .Where(other => IsOfCluster(other) && other.Permission == AclPermission.Deny)
+        .Where(other => IsClusterRule(other) && other.Permission == AclPermission.Deny)
         .Any(denial => MayOverlap(rule, denial) && !here.Contains(denial));
 
     private bool IsCoveredByRemainingRule(AclRule rule) => here
         .Where(other => madeHere.Contains(other) || _source.Contains(other))
-        .Any(remaining => Covers(remaining, rule));
+        .Any(remaining => CoversResourcesOf(remaining, rule));
 
     private bool OverlapsLocalGrant(AclRule rule) => madeHere
         .Where(other => other.Permission == AclPermission.Allow && !_source.Contains(other))
         .Any(grant => MayOverlap(rule, grant));
 
     /// <summary>Services create their topics when they first need them, and keep passwords and statements there.</summary>
-    private bool IsOfService(AclRule rule) => rule is { ResourceType: AclResourceType.Topic, Pattern: AclPattern.Literal }
+    private bool IsForServiceTopic(AclRule rule) => rule is { ResourceType: AclResourceType.Topic, Pattern: AclPattern.Literal }
         && !AllTopics.TakesTopic(rule.ResourceName) && !MirroredTopics.Contains(rule.ResourceName);
 
     /// <summary>Such an ACL fences the source cluster, not a user. A narrower one may be a revocation, which must be copied.</summary>
-    private static bool ShutsOutWriters(AclRule rule) => rule is
+    private static bool DeniesAllWriters(AclRule rule) => rule is
     {
         ResourceType: AclResourceType.Topic,
         Permission: AclPermission.Deny,
@@ -128,37 +128,37 @@ internal sealed class RuleGuard(IReadOnlyList<AclRule> source, IReadOnlyList<Acl
         Host: AccessRule.Any,
     };
 
-    private static bool IsOfCluster(AclRule rule) => rule.ResourceType == AclResourceType.Cluster;
+    private static bool IsClusterRule(AclRule rule) => rule.ResourceType == AclResourceType.Cluster;
 
-    private static bool IsOf(AclRule rule, HashSet<string> topics) =>
+    private static bool IsForTopicIn(AclRule rule, HashSet<string> topics) =>
         rule is { ResourceType: AclResourceType.Topic, Pattern: AclPattern.Literal } && topics.Contains(rule.ResourceName);
 
-    private static bool IsForAll(AclRule rule) => rule is { Pattern: AclPattern.Literal, ResourceName: AccessRule.Any };
+    private static bool IsWildcard(AclRule rule) => rule is { Pattern: AclPattern.Literal, ResourceName: AccessRule.Any };
 
-    private static bool Fits(AclRule rule, string name)
+    private static bool MatchesResource(AclRule rule, string name)
     {
         if (rule.Pattern == AclPattern.Prefixed)
         {
             return name.StartsWith(rule.ResourceName, StringComparison.Ordinal);
         }
 
-        return IsForAll(rule) || name == rule.ResourceName;
+        return IsWildcard(rule) || name == rule.ResourceName;
     }
 
     /// <summary>Whether one rule names all resources that another does.</summary>
-    private static bool Covers(AclRule wide, AclRule narrow)
+    private static bool CoversResourcesOf(AclRule wide, AclRule narrow)
     {
         if (wide.ResourceType != narrow.ResourceType)
         {
             return false;
         }
 
-        if (IsForAll(wide))
+        if (IsWildcard(wide))
         {
             return true;
         }
 
-        if (IsForAll(narrow) || !Fits(wide, narrow.ResourceName))
+        if (IsWildcard(narrow) || !MatchesResource(wide, narrow.ResourceName))
         {
             return false;
         }
@@ -170,13 +170,13 @@ internal sealed class RuleGuard(IReadOnlyList<AclRule> source, IReadOnlyList<Acl
     /// <summary>Whether two rules can apply to the same user and resource. Any user may be in any group.</summary>
     private static bool MayOverlap(AclRule first, AclRule second)
     {
-        if (!Covers(first, second) && !Covers(second, first))
+        if (!CoversResourcesOf(first, second) && !CoversResourcesOf(second, first))
         {
             return false;
         }
 
-        return first.Principal == second.Principal || IsForMany(first.Principal) || IsForMany(second.Principal);
+        return first.Principal == second.Principal || IsGroupOrEveryone(first.Principal) || IsGroupOrEveryone(second.Principal);
     }
 
-    private static bool IsForMany(string principal) => principal == AccessRule.Everyone || principal.StartsWith("Group:", StringComparison.Ordinal);
+    private static bool IsGroupOrEveryone(string principal) => principal == AccessRule.Everyone || principal.StartsWith("Group:", StringComparison.Ordinal);
 }

@@ -13,21 +13,21 @@ internal static class UserCopy
         Dictionary<(string User, ScramMechanism Mechanism), ScramKeys> source;
         try
         {
-            source = await ReadAsync(context.Source.Admin, cancellation).ConfigureAwait(false);
+            source = await ReadScramKeysAsync(context.Source.Admin, cancellation).ConfigureAwait(false);
         }
         catch (ClientException e) when (e.Code is ErrorCode.UnsupportedVersion or ErrorCode.ClusterAuthorizationFailed)
         {
             return await ListMissingUsersAsync(context, e.Code, cancellation).ConfigureAwait(false);
         }
 
-        var local = await ReadAsync(localAdmin, cancellation).ConfigureAwait(false);
+        var local = await ReadScramKeysAsync(localAdmin, cancellation).ConfigureAwait(false);
         var ledger = new Ledger<(string User, ScramMechanism Mechanism)>(
-            context, "user", key => [key.User, $"{key.Mechanism:D}"], Texts(source), Texts(local));
+            context, "user", key => [key.User, $"{key.Mechanism:D}"], ToLedgerValues(source), ToLedgerValues(local));
         var usersWithLocalPassword = ledger.MadeHere.Select(key => key.User).ToHashSet();
         var changesByIsBlocked = ledger.Changes.ToLookup(IsBlocked);
         var rejected = await ledger.ApplyAsync([.. changesByIsBlocked[false]], ApplyChangeAsync, cancellation).ConfigureAwait(false);
 
-        var failures = rejected.Select(entry => new MirrorNote(SubjectOf(entry.Key.User), entry.Error.Message, IsWarning: true));
+        var failures = rejected.Select(entry => new MirrorNote(FormatSubject(entry.Key.User), entry.Error.Message, IsWarning: true));
         var divergedKeys = changesByIsBlocked[true].Select(change => change.Key).Concat(ledger.Differences);
         var divergedUsers = divergedKeys.Select(key => key.User).Distinct();
         return [.. failures, .. divergedUsers.Select(ExplainDivergence)];
@@ -55,10 +55,10 @@ internal static class UserCopy
         {
             if (IsAdministrator(user))
             {
-                return new(SubjectOf(user), "It administers this cluster, so its password does not follow the source's.");
+                return new(FormatSubject(user), "It administers this cluster, so its password does not follow the source's.");
             }
 
-            return new(SubjectOf(user), "Its password was set or deleted in this cluster, and does not follow the source's.");
+            return new(FormatSubject(user), "Its password was set or deleted in this cluster, and does not follow the source's.");
         }
     }
 
@@ -74,17 +74,17 @@ internal static class UserCopy
         var localUsers = await context.Own.Admin.DescribeScramUsersAsync(cancellation).ConfigureAwait(false);
         return sourceUsers.Keys.Except(localUsers.Keys)
             .Order(StringComparer.Ordinal)
-            .Select(user => new MirrorNote(SubjectOf(user), $"{reason} Set one here with milena user set.", IsWarning: true))
+            .Select(user => new MirrorNote(FormatSubject(user), $"{reason} Set one here with milena user set.", IsWarning: true))
             .ToList();
     }
 
-    private static string SubjectOf(string user) => $"user {user}";
+    private static string FormatSubject(string user) => $"user {user}";
 
-    private static async Task<Dictionary<(string User, ScramMechanism Mechanism), ScramKeys>> ReadAsync(
+    private static async Task<Dictionary<(string User, ScramMechanism Mechanism), ScramKeys>> ReadScramKeysAsync(
         AdminClient admin, CancellationToken cancellation) =>
         (await admin.DescribeScramKeysAsync(cancellation).ConfigureAwait(false)).ToDictionary(keys => (keys.User, keys.Mechanism));
 
-    private static Dictionary<(string User, ScramMechanism Mechanism), string> Texts(
+    private static Dictionary<(string User, ScramMechanism Mechanism), string> ToLedgerValues(
         Dictionary<(string User, ScramMechanism Mechanism), ScramKeys> users) => users.ToDictionary(
             user => user.Key,
             user => $"{user.Value.Iterations} {Convert.ToHexString(user.Value.Salt.Span)} {Convert.ToHexString(user.Value.StoredKey.Span)}");

@@ -38,22 +38,22 @@ internal sealed class ClusterSide(
         return new ClusterSide(client, topics, await settings, await starts, await ends);
     }
 
-    public int PartitionsOf(string topic) => topics[topic].Partitions.Count;
+    public int GetPartitionCount(string topic) => topics[topic].Partitions.Count;
 
-    /// <summary>0 for a partition that the topic does not have here. The same holds for <see cref="EndOf"/>.</summary>
-    public long StartOf(TopicPartition partition) => OffsetOf(starts, partition);
+    /// <summary>0 for a partition that the topic does not have here. The same holds for <see cref="GetEndOffset"/>.</summary>
+    public long GetStartOffset(TopicPartition partition) => GetOffset(starts, partition);
 
-    public long EndOf(TopicPartition partition) => OffsetOf(ends, partition);
+    public long GetEndOffset(TopicPartition partition) => GetOffset(ends, partition);
 
-    public string? SettingOf(string topic, string name) => settings[ConfigResource.Topic(topic)].GetValueOrDefault(name)?.Value;
+    public string? FindSetting(string topic, string name) => settings[ConfigResource.Topic(topic)].GetValueOrDefault(name)?.Value;
 
     /// <summary>Null if the setting is missing, or negative for no limit.</summary>
-    public long? LimitOf(string topic, string name) =>
-        long.TryParse(SettingOf(topic, name), NumberStyles.None, CultureInfo.InvariantCulture, out var limit) ? limit : null;
+    public long? FindLimit(string topic, string name) =>
+        long.TryParse(FindSetting(topic, name), NumberStyles.None, CultureInfo.InvariantCulture, out var limit) ? limit : null;
 
-    public bool HasPolicy(string topic, string policy) => SettingOf(topic, CleanupPolicy)?.Contains(policy, StringComparison.Ordinal) == true;
+    public bool HasPolicy(string topic, string policy) => FindSetting(topic, CleanupPolicy)?.Contains(policy, StringComparison.Ordinal) == true;
 
-    public PartitionLink LinkTo(TopicPartition partition, int lane)
+    public PartitionLink CreateLink(TopicPartition partition, int lane)
     {
         var topicSettings = settings.Values.GetValueOrDefault(ConfigResource.Topic(partition.Topic));
         return new PartitionLink(client, topics[partition.Topic], partition.Partition, lane)
@@ -62,9 +62,9 @@ internal sealed class ClusterSide(
         };
     }
 
-    private long OffsetOf(Results<TopicPartition, FoundOffset> offsets, TopicPartition partition)
+    private long GetOffset(Results<TopicPartition, FoundOffset> offsets, TopicPartition partition)
     {
-        if (partition.Partition >= PartitionsOf(partition.Topic))
+        if (partition.Partition >= GetPartitionCount(partition.Topic))
         {
             return 0;
         }

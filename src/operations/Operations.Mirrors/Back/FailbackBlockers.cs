@@ -10,11 +10,11 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
     private const long MaxGaps = 100_000;
 
     /// <summary>The part of a time limit after which operators are warned.</summary>
-    private const double Soon = 0.75;
+    private const double WarningThreshold = 0.75;
 
     private string Name => topic.Name;
 
-    private double AgeMs => (round.Context.Time.GetUtcNow() - topic.SwitchedAt).TotalMilliseconds;
+    private double CutoverAgeMs => (round.Context.Time.GetUtcNow() - topic.SwitchedAt).TotalMilliseconds;
 
     public string? OfTopic
     {
@@ -29,7 +29,7 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
     {
         get
         {
-            if (round.Source.SettingOf(Name, ClusterSide.TimestampType) != nameof(TimestampType.LogAppendTime))
+            if (round.Source.FindSetting(Name, ClusterSide.TimestampType) != nameof(TimestampType.LogAppendTime))
             {
                 return null;
             }
@@ -43,8 +43,8 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
     {
         get
         {
-            var tombstoneRetentionMs = round.Own.LimitOf(Name, ClusterSide.DeleteRetention);
-            if (tombstoneRetentionMs is null || AgeMs < tombstoneRetentionMs)
+            var tombstoneRetentionMs = round.Own.FindLimit(Name, ClusterSide.DeleteRetention);
+            if (tombstoneRetentionMs is null || CutoverAgeMs < tombstoneRetentionMs)
             {
                 return null;
             }
@@ -56,9 +56,9 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
 
     /// <summary>Whether all pending batches must be scanned to know if the source can take them.</summary>
     public bool NeedsSurvey => round.Own.HasPolicy(Name, "compact")
-        || round.Source.LimitOf(Name, ClusterSide.MaxMessageBytes) < round.Own.LimitOf(Name, ClusterSide.MaxMessageBytes);
+        || round.Source.FindLimit(Name, ClusterSide.MaxMessageBytes) < round.Own.FindLimit(Name, ClusterSide.MaxMessageBytes);
 
-    public string? OfSurvey(TopicPartition partition, (long Missing, int LargestBytes) survey)
+    public string? CheckSurvey(TopicPartition partition, (long Missing, int LargestBytes) survey)
     {
         if (survey.Missing > MaxGaps)
         {
@@ -70,7 +70,7 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
             return gapBlocker;
         }
 
-        if (round.Source.LimitOf(Name, ClusterSide.MaxMessageBytes) is { } maxBytes && survey.LargestBytes > maxBytes)
+        if (round.Source.FindLimit(Name, ClusterSide.MaxMessageBytes) is { } maxBytes && survey.LargestBytes > maxBytes)
         {
             return $"{partition}: a batch has {survey.LargestBytes} bytes. Raise {ClusterSide.MaxMessageBytes} of the source's topic.";
         }
@@ -79,9 +79,9 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
     }
 
     /// <param name="next">The first offset that the source lacks.</param>
-    public string? OfRetention(TopicPartition partition, long next)
+    public string? CheckRetention(TopicPartition partition, long next)
     {
-        var start = round.Own.StartOf(partition);
+        var start = round.Own.GetStartOffset(partition);
         if (start <= next)
         {
             return null;
@@ -91,7 +91,7 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
     }
 
     /// <summary>Says when retention or compaction will make the failback of the pending records impossible.</summary>
-    public MirrorNote? Outlook()
+    public MirrorNote? PredictBlockers()
     {
         const int DateMarginMs = 1000;
         var deletes = round.Own.HasPolicy(Name, "delete");
@@ -106,7 +106,7 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
             causes.Add($"by {cause} from {topic.SwitchedAt.AddMilliseconds(limitMs.Value):u} on");
         }
 
-        if (deletes && round.Own.LimitOf(Name, ClusterSide.RetentionBytes) is { } bytes)
+        if (deletes && round.Own.FindLimit(Name, ClusterSide.RetentionBytes) is { } bytes)
         {
             causes.Add($"when a partition exceeds {bytes} bytes");
         }
@@ -124,13 +124,13 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
         return new MirrorNote(
             Name,
             $"Failback may become impossible {string.Join(", or ", causes)}. To begin it: milena mirror back {round.Context.Name} {Name}",
-            IsWarning: limitMs is not null && AgeMs >= limitMs * Soon);
+            IsWarning: limitMs is not null && CutoverAgeMs >= limitMs * WarningThreshold);
     }
 
     private (string Cause, long? LimitMs) FindEarliestTimeLimit(bool deletes, bool compacts)
     {
-        var retentionMs = deletes ? round.Own.LimitOf(Name, ClusterSide.RetentionTime) : null;
-        var tombstoneRetentionMs = compacts ? round.Own.LimitOf(Name, ClusterSide.DeleteRetention) : null;
+        var retentionMs = deletes ? round.Own.FindLimit(Name, ClusterSide.RetentionTime) : null;
+        var tombstoneRetentionMs = compacts ? round.Own.FindLimit(Name, ClusterSide.DeleteRetention) : null;
         if ((tombstoneRetentionMs ?? long.MaxValue) < (retentionMs ?? long.MaxValue))
         {
             return ("compaction", tombstoneRetentionMs);

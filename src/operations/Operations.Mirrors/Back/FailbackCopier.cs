@@ -22,9 +22,9 @@ internal sealed class FailbackCopier : IMirrorCopier
     {
         _rate ??= new ByteRate(context.Settings.MaxBytesPerSecond, context.Time);
         var topics = context.Topics.Where(topic => topic.State >= MirrorState.Switched && !topic.IsPaused).ToList();
-        _topics = topics.Select(KeyOf).ToDictionary(key => key, key => _topics.GetValueOrDefault(key) ?? new TopicReturn(_rate, context.Time));
+        _topics = topics.Select(GetCutoverKey).ToDictionary(key => key, key => _topics.GetValueOrDefault(key) ?? new TopicReturn(_rate, context.Time));
         _isBusy = false;
-        var dueTopics = topics.FindAll(topic => _topics[KeyOf(topic)].IsDue(topic));
+        var dueTopics = topics.FindAll(topic => _topics[GetCutoverKey(topic)].IsDue(topic));
         if (dueTopics.Count > 0)
         {
             var completedTopics = await RunRoundAsync(context, dueTopics, cancellation);
@@ -45,11 +45,11 @@ internal sealed class FailbackCopier : IMirrorCopier
     private async Task<List<MirrorTopic>> RunRoundAsync(MirrorContext context, List<MirrorTopic> topics, CancellationToken cancellation)
     {
         // The final ends are read first, so that the round's own ends are not below them.
-        var ends = await FinalEndsAsync(context, topics, cancellation);
+        var ends = await ReadFinalEndOffsetsAsync(context, topics, cancellation);
         var round = await FailbackRound.BeginAsync(context, topics.ConvertAll(topic => topic.Name), cancellation);
         var results = await Task.WhenAll(topics.Shuffle().Select(async topic =>
         {
-            var isComplete = await _topics[KeyOf(topic)].RunAsync(topic, round, ends.GetValueOrDefault(topic.Id), cancellation);
+            var isComplete = await _topics[GetCutoverKey(topic)].RunAsync(topic, round, ends.GetValueOrDefault(topic.Id), cancellation);
             return isComplete ? topic : null;
         }));
         return results.OfType<MirrorTopic>().ToList();
@@ -68,14 +68,14 @@ internal sealed class FailbackCopier : IMirrorCopier
         await context.MoveAsync(topics, MirrorState.Following, note, cancellation);
         foreach (var topic in topics)
         {
-            _topics.Remove(KeyOf(topic));
+            _topics.Remove(GetCutoverKey(topic));
         }
     }
 
-    private static (Guid, DateTimeOffset) KeyOf(MirrorTopic topic) => (topic.Id, topic.SwitchedAt);
+    private static (Guid, DateTimeOffset) GetCutoverKey(MirrorTopic topic) => (topic.Id, topic.SwitchedAt);
 
     /// <summary>The ends of the topics that are handed back, where all leaders have shut writers out and no transaction is open.</summary>
-    private static async Task<Dictionary<Guid, List<long>>> FinalEndsAsync(
+    private static async Task<Dictionary<Guid, List<long>>> ReadFinalEndOffsetsAsync(
         MirrorContext context, List<MirrorTopic> topics, CancellationToken cancellation)
     {
         var epochs = topics.Where(topic => topic.State == MirrorState.HandingBack).Select(topic => (topic.Id, topic.Epoch)).ToHashSet();

@@ -7,12 +7,12 @@ namespace Milena.Operations.Mirrors.Back;
 /// <param name="hasEpochs">Whether each transaction on the source has an epoch of its own.</param>
 internal sealed class FailbackRound(MirrorContext context, ClusterSide source, ClusterSide own, bool hasEpochs)
 {
-    private const int Lanes = 8;
+    private const int LaneCount = 8;
 
     /// <summary>A cutover of other topics waits for the end of a round.</summary>
-    private static readonly TimeSpan Length = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxDuration = TimeSpan.FromSeconds(5);
 
-    private readonly Channel<int> _lanes = OpenLanes();
+    private readonly Channel<int> _freeLanes = OpenLanes();
     private readonly long _startedAt = context.Time.GetTimestamp();
 
     public MirrorContext Context => context;
@@ -24,7 +24,7 @@ internal sealed class FailbackRound(MirrorContext context, ClusterSide source, C
     public bool HasEpochs => hasEpochs;
 
     /// <summary>Whether partitions that have not had their turn should leave it to the next round.</summary>
-    public bool IsOver => context.Time.GetElapsedTime(_startedAt) > Length;
+    public bool IsOver => context.Time.GetElapsedTime(_startedAt) > MaxDuration;
 
     public static async Task<FailbackRound> BeginAsync(MirrorContext context, List<string> topics, CancellationToken cancellation)
     {
@@ -33,24 +33,24 @@ internal sealed class FailbackRound(MirrorContext context, ClusterSide source, C
         return new FailbackRound(context, source, own, await SourceTransactions.HasEpochsAsync(context.Source, cancellation));
     }
 
-    public async Task InLaneAsync(Func<int, Task> work, CancellationToken cancellation)
+    public async Task RunInLaneAsync(Func<int, Task> work, CancellationToken cancellation)
     {
-        var lane = await _lanes.Reader.ReadAsync(cancellation);
+        var lane = await _freeLanes.Reader.ReadAsync(cancellation);
         try
         {
             await work(lane);
         }
         finally
         {
-            _lanes.Writer.TryWrite(lane);
+            _freeLanes.Writer.TryWrite(lane);
         }
     }
 
     /// <summary>A lane selects connections. Its number is fixed, so that rounds reuse them, and negative, so that no consumer has it.</summary>
     private static Channel<int> OpenLanes()
     {
-        var lanes = Channel.CreateBounded<int>(Lanes);
-        for (var lane = 1; lane <= Lanes; lane++)
+        var lanes = Channel.CreateBounded<int>(LaneCount);
+        for (var lane = 1; lane <= LaneCount; lane++)
         {
             lanes.Writer.TryWrite(-lane);
         }

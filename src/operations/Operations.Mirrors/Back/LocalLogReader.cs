@@ -7,8 +7,8 @@ namespace Milena.Operations.Mirrors.Back;
 internal sealed class LocalLogReader(PartitionLink link, long start, long stableEnd)
 {
     private readonly Queue<StoredBatch> _fetched = [];
-    private readonly List<StoredBatch> _ahead = [];
-    private long _read = start;
+    private readonly List<StoredBatch> _unpacked = [];
+    private long _nextFetchOffset = start;
 
     /// <summary>The last stable offset when the round began.</summary>
     public long StableEnd => stableEnd;
@@ -17,38 +17,38 @@ internal sealed class LocalLogReader(PartitionLink link, long start, long stable
     /// The first batch that ends after an offset. It begins later if compaction or retention has removed that offset. Offsets must not go back.
     /// </summary>
     /// <returns>Null at the last stable offset.</returns>
-    public async Task<StoredBatch?> FromAsync(long offset, CancellationToken cancellation)
+    public async Task<StoredBatch?> ReadBatchFromAsync(long offset, CancellationToken cancellation)
     {
         while (true)
         {
-            _ahead.RemoveAll(batch => batch.Header.NextOffset <= offset);
-            if (_ahead.Count > 0)
+            _unpacked.RemoveAll(batch => batch.Header.NextOffset <= offset);
+            if (_unpacked.Count > 0)
             {
-                return _ahead[0];
+                return _unpacked[0];
             }
 
-            if (Unpack())
+            if (TryUnpackNextBatch())
             {
                 continue;
             }
 
-            var batches = await link.FetchStableAsync(Math.Max(_read, offset), cancellation);
+            var batches = await link.FetchStableAsync(Math.Max(_nextFetchOffset, offset), cancellation);
             if (batches.Count == 0)
             {
                 return null;
             }
 
             batches.ForEach(_fetched.Enqueue);
-            _read = batches[^1].Header.NextOffset;
+            _nextFetchOffset = batches[^1].Header.NextOffset;
         }
     }
 
-    /// <summary>The batch that <see cref="FromAsync"/> has returned, and those behind it that need no further fetch.</summary>
-    public IEnumerable<StoredBatch> Ahead()
+    /// <summary>The batch that <see cref="ReadBatchFromAsync"/> has returned, and those behind it that need no further fetch.</summary>
+    public IEnumerable<StoredBatch> GetBufferedBatches()
     {
-        for (var index = 0; index < _ahead.Count || Unpack(); index++)
+        for (var index = 0; index < _unpacked.Count || TryUnpackNextBatch(); index++)
         {
-            yield return _ahead[index];
+            yield return _unpacked[index];
         }
     }
 
@@ -57,7 +57,7 @@ internal sealed class LocalLogReader(PartitionLink link, long start, long stable
     {
         var missing = 0L;
         var largest = 0;
-        while (from < end && await FromAsync(from, cancellation) is { Header: var header })
+        while (from < end && await ReadBatchFromAsync(from, cancellation) is { Header: var header })
         {
             missing += Math.Clamp(header.BaseOffset, from, end) - from;
             from = header.NextOffset;
@@ -68,13 +68,13 @@ internal sealed class LocalLogReader(PartitionLink link, long start, long stable
     }
 
     /// <returns>False if no fetched batch with records is left.</returns>
-    private bool Unpack()
+    private bool TryUnpackNextBatch()
     {
         while (_fetched.TryDequeue(out var batch))
         {
             if (batch.Header.RecordCount > 0)
             {
-                _ahead.AddRange(RecordRuns.Of(batch).Select(run => run with { IsAborted = batch.IsAborted }));
+                _unpacked.AddRange(RecordRuns.Of(batch).Select(run => run with { IsAborted = batch.IsAborted }));
                 return true;
             }
         }

@@ -6,7 +6,7 @@ internal sealed class ByteRate(long? bytesPerSecond, TimeProvider time)
 {
     private readonly Lock _lock = new();
     private readonly long _start = time.GetTimestamp();
-    private TimeSpan _paidAt;
+    private TimeSpan _throttledUntil;
 
     /// <summary>How long it takes until what was sent fits the limit.</summary>
     public TimeSpan Debt
@@ -15,12 +15,12 @@ internal sealed class ByteRate(long? bytesPerSecond, TimeProvider time)
         {
             lock (_lock)
             {
-                return bytesPerSecond is null ? TimeSpan.Zero : _paidAt - time.GetElapsedTime(_start);
+                return bytesPerSecond is null ? TimeSpan.Zero : _throttledUntil - time.GetElapsedTime(_start);
             }
         }
     }
 
-    public void Count(int bytes)
+    public void RecordSentBytes(int bytes)
     {
         if (bytesPerSecond is not { } limit)
         {
@@ -30,12 +30,12 @@ internal sealed class ByteRate(long? bytesPerSecond, TimeProvider time)
         lock (_lock)
         {
             var now = time.GetElapsedTime(_start);
-            if (_paidAt < now)
+            if (_throttledUntil < now)
             {
-                _paidAt = now;
+                _throttledUntil = now;
             }
 
-            _paidAt += TimeSpan.FromSeconds((double)bytes / limit);
+            _throttledUntil += TimeSpan.FromSeconds((double)bytes / limit);
         }
     }
 }
@@ -43,39 +43,39 @@ internal sealed class ByteRate(long? bytesPerSecond, TimeProvider time)
 /// <summary>When one partition may write: in turns, within the rate limit, and without leaving transactions open for long.</summary>
 internal sealed class Pace(ByteRate rate, TimeProvider time)
 {
-    private static readonly TimeSpan Turn = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MaxTurn = TimeSpan.FromSeconds(2);
 
     /// <summary>How long a turn lasts at most while a transaction is open. The source aborts one that stays open for 15 minutes.</summary>
-    private static readonly TimeSpan LongTurn = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxTurnInTransaction = TimeSpan.FromSeconds(10);
 
-    private static readonly TimeSpan Quiet = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan QuietPeriod = TimeSpan.FromSeconds(3);
 
-    private long _turnAt;
-    private long _otherAt = time.GetTimestamp();
+    private long _turnStartedAt;
+    private long _otherSupervisorSeenAt = time.GetTimestamp();
 
     public TimeProvider Time => time;
 
     /// <summary>Whether the source's log has been free of another supervisor's writes for a while.</summary>
-    public bool IsAlone => time.GetElapsedTime(_otherAt) >= Quiet;
+    public bool IsAlone => time.GetElapsedTime(_otherSupervisorSeenAt) >= QuietPeriod;
 
-    public void BeginTurn() => _turnAt = time.GetTimestamp();
+    public void BeginTurn() => _turnStartedAt = time.GetTimestamp();
 
-    public void OnOtherSupervisor() => _otherAt = time.GetTimestamp();
+    public void OnOtherSupervisor() => _otherSupervisorSeenAt = time.GetTimestamp();
 
-    public void Count(int bytes) => rate.Count(bytes);
+    public void RecordSentBytes(int bytes) => rate.RecordSentBytes(bytes);
 
     /// <summary>Waits for the rate limit. An open transaction does not wait: its bytes delay what follows it.</summary>
     /// <returns>False when the turn is over.</returns>
     public async ValueTask<bool> MayProceedAsync(bool hasOpenTransaction, CancellationToken cancellation)
     {
-        var elapsed = time.GetElapsedTime(_turnAt);
+        var elapsed = time.GetElapsedTime(_turnStartedAt);
         if (hasOpenTransaction)
         {
-            return elapsed < LongTurn;
+            return elapsed < MaxTurnInTransaction;
         }
 
         var throttleTime = rate.Debt;
-        if (elapsed >= Turn || elapsed + throttleTime >= Turn)
+        if (elapsed >= MaxTurn || elapsed + throttleTime >= MaxTurn)
         {
             return false;
         }

@@ -43,7 +43,7 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
         FetchAsync(offset, TimeSpan.Zero, readCommitted: true, cancellation);
 
     /// <summary>The batch that covers an offset; null if compaction has removed it.</summary>
-    public async Task<StoredBatch?> AtAsync(long offset, CancellationToken cancellation)
+    public async Task<StoredBatch?> FindBatchAtAsync(long offset, CancellationToken cancellation)
     {
         var batches = await FetchAsync(offset, TimeSpan.Zero, cancellation);
         if (batches.Count == 0 || batches[0].Header.BaseOffset > offset)
@@ -61,7 +61,7 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
     {
         var connection = await Cluster.ConnectAsync(Leader, ConnectionUse.Calls, cancellation, lane);
         var maxVersion = transactionalId is null || hasEpochs ? short.MaxValue : LastProduceWithoutEpochs;
-        return [.. batches.Select(batch => IsConditionalOnly ? RestoreAsync(connection, batch, cancellation) : ProduceBatchAsync(batch))];
+        return [.. batches.Select(batch => IsConditionalOnly ? RestoreBatchAsync(connection, batch, cancellation) : ProduceBatchAsync(batch))];
 
         async Task<long> ProduceBatchAsync(byte[] batch)
         {
@@ -86,7 +86,7 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
         }
     }
 
-    private async Task<long> RestoreAsync(IBrokerConnection connection, byte[] batch, CancellationToken cancellation)
+    private async Task<long> RestoreBatchAsync(IBrokerConnection connection, byte[] batch, CancellationToken cancellation)
     {
         var timeout = Cluster.Options.RequestTimeout;
         var request = new RestoreRecordsRequest
@@ -139,10 +139,10 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
             throw new ClientException(error, $"{Name} cannot be read at offset {offset}: {error}.");
         }
 
-        return BatchesOf(data, offset);
+        return ParseBatches(data, offset);
     }
 
-    private List<StoredBatch> BatchesOf(FetchResponse.PartitionData data, long from)
+    private List<StoredBatch> ParseBatches(FetchResponse.PartitionData data, long from)
     {
         ReadOnlyMemory<byte> bytes = data.Records.Memory.ToArray();
         var abortedAhead = new Queue<FetchResponse.AbortedTransaction>((data.AbortedTransactions ?? []).OrderBy(aborted => aborted.FirstOffset));

@@ -29,9 +29,9 @@ internal sealed class PartitionReplay(
     /// <exception cref="ClientException">A cluster refuses or does not respond. A later turn may go on.</exception>
     public async Task RunAsync(long end, CancellationToken cancellation)
     {
-        await FollowAsync(TimeSpan.Zero, 0, cancellation);
+        await AdvanceTailAsync(TimeSpan.Zero, 0, cancellation);
         while (tail.Next < end && await pace.MayProceedAsync(tail.HasOpenTransaction, cancellation)
-            && await own.FromAsync(tail.Next, cancellation) is { } batch)
+            && await own.ReadBatchFromAsync(tail.Next, cancellation) is { } batch)
         {
             var isGap = batch.Header.BaseOffset > tail.Next;
             if ((isGap || batch.Header.IsTransactional) && !transactions.HasEpochs && !pace.IsAlone)
@@ -45,15 +45,15 @@ internal sealed class PartitionReplay(
                 var commits = batch.Header.IsControl ? batch.Outcome == ControlRecordType.Commit : !batch.IsAborted;
                 if (isGap)
                 {
-                    await FillAsync(cancellation);
+                    await FillGapAsync(cancellation);
                 }
                 else if (batch.Header.IsControl)
                 {
-                    await EndAsync(tail.WriterFor(batch.Header.ProducerId, commits), commits, cancellation);
+                    await WriteMarkerAsync(tail.WriterFor(batch.Header.ProducerId, commits), commits, cancellation);
                 }
                 else
                 {
-                    await WriteAsync(batch.Header, commits, end, cancellation);
+                    await WriteBatchesAsync(batch.Header, commits, end, cancellation);
                 }
             }
             catch (ClientException e)
@@ -65,7 +65,7 @@ internal sealed class PartitionReplay(
                     await Task.Delay(BusyPause, pace.Time, cancellation);
                 }
 
-                var hasAdvanced = await FollowAsync(TimeSpan.Zero, 0, cancellation);
+                var hasAdvanced = await AdvanceTailAsync(TimeSpan.Zero, 0, cancellation);
                 if (!hasAdvanced && !isBusy)
                 {
                     throw;
@@ -76,7 +76,7 @@ internal sealed class PartitionReplay(
 
     /// <param name="expected">How many offsets our last request adds.</param>
     /// <returns>Whether the tail has moved.</returns>
-    private async Task<bool> FollowAsync(TimeSpan wait, int expected, CancellationToken cancellation)
+    private async Task<bool> AdvanceTailAsync(TimeSpan wait, int expected, CancellationToken cancellation)
     {
         var before = tail.Next;
         await check.FollowAsync(wait, cancellation);
@@ -90,7 +90,7 @@ internal sealed class PartitionReplay(
     }
 
     /// <returns>Null if another supervisor has gone on meanwhile.</returns>
-    private async Task<Writer?> FreeWriterAsync(bool commits, CancellationToken cancellation)
+    private async Task<Writer?> AcquireFreeWriterAsync(bool commits, CancellationToken cancellation)
     {
         var slot = tail.FreeSlot(commits);
         if (_idle.Remove(slot, out var writer))
@@ -99,24 +99,24 @@ internal sealed class PartitionReplay(
         }
 
         writer = await transactions.FindAsync(slot, cancellation);
-        return await FollowAsync(TimeSpan.Zero, 0, cancellation) ? null : writer;
+        return await AdvanceTailAsync(TimeSpan.Zero, 0, cancellation) ? null : writer;
     }
 
-    private Task FillAsync(CancellationToken cancellation)
+    private Task FillGapAsync(CancellationToken cancellation)
     {
         if (gapsError is not null)
         {
             throw new MirrorRejectedException(gapsError);
         }
 
-        return EndAsync(null, commits: false, cancellation);
+        return WriteMarkerAsync(null, commits: false, cancellation);
     }
 
     /// <summary>Makes the source write a marker.</summary>
     /// <param name="open">The writer of the transaction that it ends; null for a marker that only takes an offset.</param>
-    private async Task EndAsync(Writer? open, bool commits, CancellationToken cancellation)
+    private async Task WriteMarkerAsync(Writer? open, bool commits, CancellationToken cancellation)
     {
-        if ((open ?? await FreeWriterAsync(commits, cancellation)) is not { } writer)
+        if ((open ?? await AcquireFreeWriterAsync(commits, cancellation)) is not { } writer)
         {
             return;
         }
@@ -128,7 +128,7 @@ internal sealed class PartitionReplay(
 
         var offset = tail.Next;
         var next = await transactions.EndAsync(writer, commits, cancellation);
-        await FollowAsync(MarkerWait, 1, cancellation);
+        await AdvanceTailAsync(MarkerWait, 1, cancellation);
         _lastWriter = null;
         if (tail.Next == offset + 1)
         {
@@ -137,7 +137,7 @@ internal sealed class PartitionReplay(
     }
 
     /// <summary>Writes the next batch, and with it those that follow from the same producer.</summary>
-    private async Task WriteAsync(RecordBatchHeader first, bool commits, long end, CancellationToken cancellation)
+    private async Task WriteBatchesAsync(RecordBatchHeader first, bool commits, long end, CancellationToken cancellation)
     {
         if (first.BaseOffset != tail.Next)
         {
@@ -151,7 +151,7 @@ internal sealed class PartitionReplay(
         }
 
         var known = first.IsTransactional ? tail.WriterFor(first.ProducerId, commits) : tail.PlainWriter;
-        if ((known ?? await FreeWriterAsync(commits, cancellation)) is not { } writer)
+        if ((known ?? await AcquireFreeWriterAsync(commits, cancellation)) is not { } writer)
         {
             return;
         }
@@ -165,7 +165,7 @@ internal sealed class PartitionReplay(
         List<(RecordBatchHeader Header, byte[] Bytes)> batches = [];
         var offset = first.BaseOffset;
         var maxBatches = _lastWriter == writer.Id ? MaxInFlight : 1;
-        foreach (var (header, bytes, _) in own.Ahead().Take(maxBatches))
+        foreach (var (header, bytes, _) in own.GetBufferedBatches().Take(maxBatches))
         {
             var isNextDataBatch = header.BaseOffset == offset && offset < end && !header.IsControl;
             var isOtherTransaction = first.IsTransactional && header.ProducerId != first.ProducerId;
@@ -181,7 +181,7 @@ internal sealed class PartitionReplay(
 
         var transactionalId = writer.Slot is { } slot ? transactions.IdOf(slot) : null;
         var responses = await source.ProduceAsync(
-            batches.Select(Stamped), transactionalId, transactions.HasEpochs, cancellation);
+            batches.Select(RewriteHeader), transactionalId, transactions.HasEpochs, cancellation);
         await ((Task)Task.WhenAll(responses)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         foreach (var ((header, bytes), response) in batches.Zip(responses))
         {
@@ -192,13 +192,13 @@ internal sealed class PartitionReplay(
             }
 
             tail.Add(header, writer.Slot, first.ProducerId);
-            pace.Count(bytes.Length);
+            pace.RecordSentBytes(bytes.Length);
         }
 
         _lastWriter = writer.Id;
     }
 
-    private static byte[] Stamped((RecordBatchHeader Header, byte[] Bytes) batch)
+    private static byte[] RewriteHeader((RecordBatchHeader Header, byte[] Bytes) batch)
     {
         (batch.Header with { LeaderEpoch = RecordBatchHeader.None }).Write(batch.Bytes);
         RecordBatchHeader.SetCrc(batch.Bytes);

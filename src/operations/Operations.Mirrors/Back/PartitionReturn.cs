@@ -11,7 +11,7 @@ internal sealed class PartitionReturn(TopicPartition name, long switchOffset, lo
     private SourceTail? _tail;
 
     /// <summary>Within a round, the tail may pass the end that the round knows.</summary>
-    private FailbackRound? _checkedIn;
+    private FailbackRound? _lastCheckedRound;
 
     public TopicPartition Name => name;
 
@@ -25,11 +25,11 @@ internal sealed class PartitionReturn(TopicPartition name, long switchOffset, lo
     /// <exception cref="MirrorRejectedException">Equal offsets cannot be kept.</exception>
     public async Task CheckAsync(FailbackRound round, int lane, long? finalEnd, CancellationToken cancellation)
     {
-        var start = round.Source.StartOf(name);
-        var end = round.Source.EndOf(name);
-        if (round != _checkedIn)
+        var start = round.Source.GetStartOffset(name);
+        var end = round.Source.GetEndOffset(name);
+        if (round != _lastCheckedRound)
         {
-            var ownEnd = round.Own.EndOf(name);
+            var ownEnd = round.Own.GetEndOffset(name);
             if (ownEnd < Next)
             {
                 throw new MirrorRejectedException($"{name}: it ends at offset {ownEnd} here, and has lost records that the source has, up to {Next}.");
@@ -43,7 +43,7 @@ internal sealed class PartitionReturn(TopicPartition name, long switchOffset, lo
             }
         }
 
-        _checkedIn = round;
+        _lastCheckedRound = round;
         if (end < switchOffset)
         {
             throw new MirrorRejectedException(
@@ -57,13 +57,13 @@ internal sealed class PartitionReturn(TopicPartition name, long switchOffset, lo
                 $"{name}: the source has got records from offset {Next} on and deleted them, so it is unknown whether they were ours.");
         }
 
-        _tail ??= await BeginAsync(round, lane, cancellation);
+        _tail ??= await CreateTailAsync(round, lane, cancellation);
         try
         {
             if (end > Next && Settled != finalEnd)
             {
                 pace.OnOtherSupervisor();
-                await Open(round, lane).Check.FollowAsync(TimeSpan.Zero, cancellation);
+                await OpenLinks(round, lane).Check.FollowAsync(TimeSpan.Zero, cancellation);
             }
         }
         catch (MirrorRejectedException) when (Settled == finalEnd)
@@ -77,32 +77,32 @@ internal sealed class PartitionReturn(TopicPartition name, long switchOffset, lo
     /// <summary>Gives the partition its turn, if records wait.</summary>
     public async Task FlowAsync(FailbackRound round, int lane, FailbackBlockers obstacles, CancellationToken cancellation)
     {
-        var end = round.Own.EndOf(name);
+        var end = round.Own.GetEndOffset(name);
         if (Next >= end || (round.IsOver && !_tail!.HasOpenTransaction))
         {
             return;
         }
 
-        var (check, source, own, transactions) = Open(round, lane);
+        var (check, source, own, transactions) = OpenLinks(round, lane);
         pace.BeginTurn();
         await new PartitionReplay(_tail!, check, source, own, transactions, pace, obstacles.OfGaps).RunAsync(end, cancellation);
     }
 
     public Task<(long Missing, int LargestBytes)> SurveyAsync(FailbackRound round, int lane, CancellationToken cancellation) =>
-        OpenOwn(round, lane).SurveyAsync(Next, round.Own.EndOf(name), cancellation);
+        OpenLocalLog(round, lane).SurveyAsync(Next, round.Own.GetEndOffset(name), cancellation);
 
-    private async Task<SourceTail> BeginAsync(FailbackRound round, int lane, CancellationToken cancellation)
+    private async Task<SourceTail> CreateTailAsync(FailbackRound round, int lane, CancellationToken cancellation)
     {
         var tail = new SourceTail(Next);
-        var source = round.Source.LinkTo(name, lane);
-        var start = round.Source.StartOf(name);
+        var source = round.Source.CreateLink(name, lane);
+        var start = round.Source.GetStartOffset(name);
         if (Next == switchOffset)
         {
-            var first = Math.Max(start, round.Own.StartOf(name));
-            await TailCheck.CompareEndsAsync(source, round.Own.LinkTo(name, lane), first, Next, isForced, cancellation);
+            var first = Math.Max(start, round.Own.GetStartOffset(name));
+            await TailCheck.CompareEndsAsync(source, round.Own.CreateLink(name, lane), first, Next, isForced, cancellation);
         }
 
-        if (Next > start && await source.AtAsync(Next - 1, cancellation) is { } last)
+        if (Next > start && await source.FindBatchAtAsync(Next - 1, cancellation) is { } last)
         {
             tail.BeginAfter(last.Header);
         }
@@ -110,13 +110,13 @@ internal sealed class PartitionReturn(TopicPartition name, long switchOffset, lo
         return tail;
     }
 
-    private LocalLogReader OpenOwn(FailbackRound round, int lane) =>
-        new(round.Own.LinkTo(name, lane), round.Own.StartOf(name), round.Own.EndOf(name));
+    private LocalLogReader OpenLocalLog(FailbackRound round, int lane) =>
+        new(round.Own.CreateLink(name, lane), round.Own.GetStartOffset(name), round.Own.GetEndOffset(name));
 
-    private (TailCheck Check, PartitionLink Source, LocalLogReader Own, SourceTransactions Transactions) Open(FailbackRound round, int lane)
+    private (TailCheck Check, PartitionLink Source, LocalLogReader Own, SourceTransactions Transactions) OpenLinks(FailbackRound round, int lane)
     {
-        var source = round.Source.LinkTo(name, lane);
-        var own = OpenOwn(round, lane);
+        var source = round.Source.CreateLink(name, lane);
+        var own = OpenLocalLog(round, lane);
         var transactions = new SourceTransactions(round.Source.Admin, source, round.HasEpochs);
         return (new TailCheck(_tail!, source, own, transactions), source, own, transactions);
     }

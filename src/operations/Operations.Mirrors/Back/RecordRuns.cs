@@ -39,11 +39,11 @@ internal static class RecordRuns
             var timestamp = hasAppendTime ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta;
             if (run.RecordCount == 0 || offset != run.NextOffset)
             {
-                Seal(run, records, runs);
+                FinishRun(run, records, runs);
                 run = run with { BaseOffset = offset, BaseTimestamp = timestamp, MaxTimestamp = timestamp, RecordCount = 0 };
             }
 
-            Append(section.Span[at..reader.Position], timestamp - run.BaseTimestamp, run.RecordCount, records);
+            AppendRecord(section.Span[at..reader.Position], timestamp - run.BaseTimestamp, run.RecordCount, records);
             run = run with
             {
                 LastOffsetDelta = run.RecordCount,
@@ -52,7 +52,7 @@ internal static class RecordRuns
             };
         }
 
-        Seal(run, records, runs);
+        FinishRun(run, records, runs);
         if (reader.Failed)
         {
             throw new InvalidDataException($"The batch at offset {header.BaseOffset} has a malformed record.");
@@ -62,7 +62,7 @@ internal static class RecordRuns
     }
 
     /// <summary>Copies a record with other deltas. Key, value and headers keep their bytes.</summary>
-    private static void Append(ReadOnlySpan<byte> record, long timestampDelta, int offsetDelta, PooledBytes records)
+    private static void AppendRecord(ReadOnlySpan<byte> record, long timestampDelta, int offsetDelta, PooledBytes records)
     {
         var at = 0;
         _ = Varint.TryReadInt32(record, ref at, out _);
@@ -80,7 +80,7 @@ internal static class RecordRuns
     }
 
     /// <summary>Ends a run, unless it is empty. The checksum is set when the batch gets its producer.</summary>
-    private static void Seal(RecordBatchHeader run, PooledBytes records, List<StoredBatch> runs)
+    private static void FinishRun(RecordBatchHeader run, PooledBytes records, List<StoredBatch> runs)
     {
         if (run.RecordCount == 0)
         {

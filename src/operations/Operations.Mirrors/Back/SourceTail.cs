@@ -9,10 +9,10 @@ internal sealed class SourceTail(long settled)
     /// <summary>Producer ids from here on are never given out by a cluster, which counts up from 0.</summary>
     private const long FirstPlainProducer = 1L << 62;
 
-    private readonly Dictionary<long, OpenTransaction> _open = [];
+    private readonly Dictionary<long, OpenTransaction> _openTransactions = [];
 
     /// <summary>Where the run of batches without transactions began that ends at <see cref="Next"/>; null if another batch ends there.</summary>
-    private long? _run;
+    private long? _runStart;
 
     /// <summary>The first offset that is not known to be on the source.</summary>
     public long Next { get; private set; } = settled;
@@ -20,24 +20,24 @@ internal sealed class SourceTail(long settled)
     /// <summary>The last value of <see cref="Next"/> at which no transaction was open.</summary>
     public long Settled { get; private set; } = settled;
 
-    public bool HasOpenTransaction => _open.Count > 0;
+    public bool HasOpenTransaction => _openTransactions.Count > 0;
 
     /// <summary>
     /// The producer of a batch without a transaction at <see cref="Next"/>. Its id and sequence follow from the offset, so the source stores the
     /// batch once, however many supervisors send it.
     /// </summary>
-    public Writer PlainWriter => new(null, FirstPlainProducer + (_run ?? Next), 0, SequenceOf(Next, _run ?? Next));
+    public Writer PlainWriter => new(null, FirstPlainProducer + (_runStart ?? Next), 0, ComputeSequence(Next, _runStart ?? Next));
 
     /// <summary>Whether a batch on the source is one without a transaction that was replayed, at the offset that it was meant for.</summary>
     public static bool IsPlainReplay(in RecordBatchHeader batch) => !batch.IsTransactional && batch.ProducerId >= FirstPlainProducer
-        && batch.BaseSequence == SequenceOf(batch.BaseOffset, batch.ProducerId - FirstPlainProducer);
+        && batch.BaseSequence == ComputeSequence(batch.BaseOffset, batch.ProducerId - FirstPlainProducer);
 
     /// <summary>The producer that replays the open transaction of one of our applications; null if none is open.</summary>
-    public Writer? WriterOf(long ownProducer) => _open.Values.FirstOrDefault(open => open.OwnProducer == ownProducer)?.Writer;
+    public Writer? WriterOf(long ownProducer) => _openTransactions.Values.FirstOrDefault(open => open.OwnProducer == ownProducer)?.Writer;
 
     /// <summary>The lowest slot for an outcome that has no open transaction.</summary>
-    public Slot FreeSlot(bool commits) => Enumerable.Range(0, _open.Count + 1).Select(number => new Slot(commits, number))
-        .First(slot => _open.Values.All(open => open.Writer.Slot != slot));
+    public Slot FreeSlot(bool commits) => Enumerable.Range(0, _openTransactions.Count + 1).Select(number => new Slot(commits, number))
+        .First(slot => _openTransactions.Values.All(open => open.Writer.Slot != slot));
 
     /// <summary>The producer that takes an application's next batch or marker; null if it needs a new transaction.</summary>
     /// <remarks>
@@ -52,19 +52,19 @@ internal sealed class SourceTail(long settled)
             return writer;
         }
 
-        var orphans = _open.Values.Where(open => open.OwnProducer is null && open.Writer.Slot?.Commits == commits);
+        var orphans = _openTransactions.Values.Where(open => open.OwnProducer is null && open.Writer.Slot?.Commits == commits);
         return orphans.MinBy(open => open.FirstOffset)?.Writer;
     }
 
     /// <summary>The transaction that a producer on the source has open; null if none.</summary>
-    public OpenTransaction? OpenBy(long sourceProducer) => _open.GetValueOrDefault(sourceProducer);
+    public OpenTransaction? OpenBy(long sourceProducer) => _openTransactions.GetValueOrDefault(sourceProducer);
 
     /// <summary>An open transaction that is not one of the replay, or whose outcome is not known.</summary>
     public OpenTransaction? FindStray() =>
-        _open.Values.FirstOrDefault(open => open is { Writer.Slot: null } or { Writer.Slot.Commits: null, OwnProducer: null });
+        _openTransactions.Values.FirstOrDefault(open => open is { Writer.Slot: null } or { Writer.Slot.Commits: null, OwnProducer: null });
 
     /// <summary>Takes the source's batch that ends at <see cref="Next"/>, which an earlier supervisor may have written.</summary>
-    public void BeginAfter(in RecordBatchHeader batch) => _run = IsPlainReplay(batch) ? batch.ProducerId - FirstPlainProducer : null;
+    public void BeginAfter(in RecordBatchHeader batch) => _runStart = IsPlainReplay(batch) ? batch.ProducerId - FirstPlainProducer : null;
 
     /// <summary>Takes the next batch of the source's log.</summary>
     /// <param name="slot">Of a batch in a transaction, if known. So is <paramref name="ownProducer"/>, the producer of the same records here.</param>
@@ -88,20 +88,20 @@ internal sealed class SourceTail(long settled)
     {
         if (batch.IsControl)
         {
-            _open.Remove(batch.ProducerId);
+            _openTransactions.Remove(batch.ProducerId);
         }
         else if (batch.IsTransactional)
         {
             var before = OpenBy(batch.ProducerId);
             var writer = new Writer(slot, batch.ProducerId, batch.ProducerEpoch, RecordBatchHeader.AddSequence(batch.LastSequence, 1));
-            _open[batch.ProducerId] = new OpenTransaction(writer, before?.FirstOffset ?? batch.BaseOffset, ownProducer ?? before?.OwnProducer);
+            _openTransactions[batch.ProducerId] = new OpenTransaction(writer, before?.FirstOffset ?? batch.BaseOffset, ownProducer ?? before?.OwnProducer);
         }
 
         BeginAfter(batch);
         Next = batch.NextOffset;
     }
 
-    private static int SequenceOf(long offset, long runStart) => (int)((offset - runStart) & int.MaxValue);
+    private static int ComputeSequence(long offset, long runStart) => (int)((offset - runStart) & int.MaxValue);
 
     /// <param name="OwnProducer">The producer of the transaction here; null if all its records that have flowed back are gone here.</param>
     public sealed record OpenTransaction(Writer Writer, long FirstOffset, long? OwnProducer);

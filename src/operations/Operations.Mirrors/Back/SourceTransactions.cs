@@ -63,7 +63,7 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
         foreach (var commits in new bool?[] { true, false, null })
         {
             var slot = new Slot(commits, 0);
-            while (!_slots.ContainsKey(producerId) && await DescribeAsync(slot, cancellation) is { } found)
+            while (!_slots.ContainsKey(producerId) && await DescribeTransactionAsync(slot, cancellation) is { } found)
             {
                 _slots[found.ProducerId] = slot;
                 slot = slot with { Number = slot.Number + 1 };
@@ -77,16 +77,16 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
     /// <remarks>Another supervisor may have used the slot meanwhile: the caller must look at the source's log again before it writes.</remarks>
     public async Task<Writer> FindAsync(Slot slot, CancellationToken cancellation)
     {
-        if (await DescribeAsync(slot, cancellation) is not { } found)
+        if (await DescribeTransactionAsync(slot, cancellation) is not { } found)
         {
-            await CreateAsync(slot, cancellation);
-            found = await DescribeAsync(slot, cancellation) ?? throw Busy(slot);
+            await CreateTransactionalIdAsync(slot, cancellation);
+            found = await DescribeTransactionAsync(slot, cancellation) ?? throw CreateBusyError(slot);
         }
 
         if (found.State.StartsWith("Prepare", StringComparison.Ordinal))
         {
             // Its marker may not be in the log yet.
-            throw Busy(slot);
+            throw CreateBusyError(slot);
         }
 
         var writer = new Writer(slot, found.ProducerId, (short)found.ProducerEpoch, 0);
@@ -95,14 +95,14 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
         var producers = (await admin.DescribeProducersAsync([source.Name], cancellation))[source.Name];
         return producers.FirstOrDefault(producer => producer.ProducerId == writer.Id && producer.ProducerEpoch == writer.Epoch) switch
         {
-            { TransactionStart: not null } => throw Busy(slot),
+            { TransactionStart: not null } => throw CreateBusyError(slot),
             { LastSequence: { } last } => writer with { Sequence = RecordBatchHeader.AddSequence(last, 1) },
             _ => writer,
         };
     }
 
     /// <summary>Adds the partition to the writer's transaction, so that its end writes a marker there.</summary>
-    public Task AddAsync(Writer writer, CancellationToken cancellation) => RequestAsync<AddPartitionsToTxnResponse>(
+    public Task AddAsync(Writer writer, CancellationToken cancellation) => SendToCoordinatorAsync<AddPartitionsToTxnResponse>(
         writer.Slot!.Value,
         ApiKey.AddPartitionsToTxn,
         LastAddForClients,
@@ -123,21 +123,21 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
         var slot = writer.Slot!.Value;
         var request = new EndTxnRequest { TransactionalId = IdOf(slot), ProducerId = writer.Id, ProducerEpoch = writer.Epoch, Committed = commit };
         var maxVersion = hasEpochs ? short.MaxValue : LastEndWithoutEpochs;
-        var response = await RequestAsync<EndTxnResponse>(
+        var response = await SendToCoordinatorAsync<EndTxnResponse>(
             slot, ApiKey.EndTxn, maxVersion, request, txnResponse => txnResponse.ErrorCode, cancellation);
         return hasEpochs ? new Writer(slot, response.ProducerId, response.ProducerEpoch, 0) : writer;
     }
 
-    private ClientException Busy(Slot slot) => new(ErrorCode.ConcurrentTransactions, $"The transaction of '{IdOf(slot)}' is still under way.");
+    private ClientException CreateBusyError(Slot slot) => new(ErrorCode.ConcurrentTransactions, $"The transaction of '{IdOf(slot)}' is still under way.");
 
-    private async Task<TransactionDescription?> DescribeAsync(Slot slot, CancellationToken cancellation)
+    private async Task<TransactionDescription?> DescribeTransactionAsync(Slot slot, CancellationToken cancellation)
     {
         var id = IdOf(slot);
         var results = await admin.DescribeTransactionsAsync([id], cancellation);
         return results.Errors.GetValueOrDefault(id)?.Code == ErrorCode.TransactionalIdNotFound ? null : results[id];
     }
 
-    private async Task CreateAsync(Slot slot, CancellationToken cancellation)
+    private async Task CreateTransactionalIdAsync(Slot slot, CancellationToken cancellation)
     {
         for (var timeout = MaxTimeout; ; timeout /= 2)
         {
@@ -152,7 +152,7 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
             };
             try
             {
-                await RequestAsync<InitProducerIdResponse>(slot, ApiKey.InitProducerId, short.MaxValue, request, response => response.ErrorCode,
+                await SendToCoordinatorAsync<InitProducerIdResponse>(slot, ApiKey.InitProducerId, short.MaxValue, request, response => response.ErrorCode,
                     cancellation);
                 return;
             }
@@ -168,7 +168,7 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
     }
 
     /// <summary>Asks once: before a request is repeated, the caller must see whether another supervisor has gone on.</summary>
-    private async Task<T> RequestAsync<T>(
+    private async Task<T> SendToCoordinatorAsync<T>(
         Slot slot, ApiKey key, short maxVersion, IRequestMessage request, Func<T, ErrorCode> errorOf, CancellationToken cancellation)
         where T : IResponseMessage
     {

@@ -14,12 +14,12 @@ internal sealed class TailCheck(SourceTail tail, PartitionLink source, LocalLogR
     {
         for (var offset = end - 1; offset >= first; offset--)
         {
-            if (await own.AtAsync(offset, cancellation) is not { Outcome: ControlRecordType.Abort })
+            if (await own.FindBatchAtAsync(offset, cancellation) is not { Outcome: ControlRecordType.Abort })
             {
                 break;
             }
 
-            var sourceBatch = await source.AtAsync(offset, cancellation);
+            var sourceBatch = await source.FindBatchAtAsync(offset, cancellation);
             var mustBeAbortMarker = isForced || sourceBatch?.Header.RecordCount > 0;
             if (sourceBatch?.Outcome != ControlRecordType.Abort && mustBeAbortMarker)
             {
@@ -39,10 +39,10 @@ internal sealed class TailCheck(SourceTail tail, PartitionLink source, LocalLogR
 
         if (stray.Writer.Slot is null)
         {
-            throw Parted(tail, name, $"another writer has a transaction open on the source, from offset {stray.FirstOffset}.");
+            throw CreateDivergenceError(tail, name, $"another writer has a transaction open on the source, from offset {stray.FirstOffset}.");
         }
 
-        throw Parted(tail, name, $"the transaction from offset {stray.FirstOffset} is open on the source, and its records here were removed meanwhile.");
+        throw CreateDivergenceError(tail, name, $"the transaction from offset {stray.FirstOffset} is open on the source, and its records here were removed meanwhile.");
     }
 
     /// <summary>Moves the tail to the source's high watermark.</summary>
@@ -56,7 +56,7 @@ internal sealed class TailCheck(SourceTail tail, PartitionLink source, LocalLogR
             batches = await source.FetchAsync(tail.Next, wait, cancellation);
             foreach (var batch in batches)
             {
-                await AcceptAsync(batch, cancellation);
+                await AcceptBatchAsync(batch, cancellation);
             }
         }
         while (batches.Count > 0 && wait == TimeSpan.Zero);
@@ -65,12 +65,12 @@ internal sealed class TailCheck(SourceTail tail, PartitionLink source, LocalLogR
         RejectStrays(tail, source.Name);
     }
 
-    private async Task AcceptAsync(StoredBatch batch, CancellationToken cancellation)
+    private async Task AcceptBatchAsync(StoredBatch batch, CancellationToken cancellation)
     {
         var header = batch.Header;
         if (header.BaseOffset < tail.Next)
         {
-            throw Foreign();
+            throw CreateForeignWriterError();
         }
 
         if (SourceTail.IsPlainReplay(header))
@@ -89,13 +89,13 @@ internal sealed class TailCheck(SourceTail tail, PartitionLink source, LocalLogR
         // Where no batch follows below our end, the records are gone here.
         if (!header.IsTransactional)
         {
-            throw Foreign();
+            throw CreateForeignWriterError();
         }
 
-        var next = await own.FromAsync(header.BaseOffset, cancellation);
+        var next = await own.ReadBatchFromAsync(header.BaseOffset, cancellation);
         if (next is null && header.LastOffset >= own.StableEnd)
         {
-            throw Foreign();
+            throw CreateForeignWriterError();
         }
 
         var ours = next?.Header.BaseOffset <= header.LastOffset ? next : null;
@@ -109,16 +109,16 @@ internal sealed class TailCheck(SourceTail tail, PartitionLink source, LocalLogR
         // A transactional id gets a new producer id when its epochs are used up, so the batches of a former one are known by their content.
         var slot = await transactions.SlotOfAsync(header.ProducerId, cancellation);
         var isOtherKindHere = ours is { Header.IsTransactional: false } or { Header.IsControl: true };
-        var isUnknownProducer = slot is null && !AreAlike(header, ours?.Header);
+        var isUnknownProducer = slot is null && !HasSameOffsetsAndTimestamp(header, ours?.Header);
         if (isOtherKindHere || isUnknownProducer)
         {
-            throw Foreign();
+            throw CreateForeignWriterError();
         }
 
         tail.Add(header, slot, ours?.Header.ProducerId);
     }
 
-    private static bool AreAlike(RecordBatchHeader batch, RecordBatchHeader? ours) =>
+    private static bool HasSameOffsetsAndTimestamp(RecordBatchHeader batch, RecordBatchHeader? ours) =>
         (batch.BaseOffset, batch.LastOffset, batch.MaxTimestamp) == (ours?.BaseOffset, ours?.LastOffset, ours?.MaxTimestamp);
 
     private void CheckMarker(StoredBatch marker, StoredBatch? ours)
@@ -128,7 +128,7 @@ internal sealed class TailCheck(SourceTail tail, PartitionLink source, LocalLogR
             // It ends nothing, and only takes an offset: one that has no record here, and ends nothing here either.
             if (ours is { Header: var header } && (!header.IsControl || tail.WriterOf(header.ProducerId) is not null))
             {
-                throw Parted(
+                throw CreateDivergenceError(
                     tail,
                     source.Name,
                     $"the source has a transaction marker at offset {marker.Header.BaseOffset} that is not here. Another writer leaves one, "
@@ -140,7 +140,7 @@ internal sealed class TailCheck(SourceTail tail, PartitionLink source, LocalLogR
 
         if (!IsReplayedMarker(marker, ours, open))
         {
-            throw Parted(
+            throw CreateDivergenceError(
                 tail,
                 source.Name,
                 $"the source has ended the replayed transaction that begins at offset {open.FirstOffset} ({marker.Outcome}), with a marker at "
@@ -160,12 +160,12 @@ internal sealed class TailCheck(SourceTail tail, PartitionLink source, LocalLogR
         return batch.Outcome == marker.Outcome && matchesProducer;
     }
 
-    private MirrorRejectedException Foreign() => Parted(
+    private MirrorRejectedException CreateForeignWriterError() => CreateDivergenceError(
         tail,
         source.Name,
         $"another writer has written to the source since the cutover, at offset {tail.Next}. "
         + "Its records do not come here: stop it, and read them at the source.");
 
-    private static MirrorRejectedException Parted(SourceTail tail, TopicPartition name, string reason) =>
+    private static MirrorRejectedException CreateDivergenceError(SourceTail tail, TopicPartition name, string reason) =>
         new($"{name}: {reason} Both clusters agree below offset {tail.Settled}; from there on, only this one has all that was written here.");
 }

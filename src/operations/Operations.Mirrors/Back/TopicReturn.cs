@@ -17,7 +17,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
 
     private readonly List<PartitionReturn> _partitions = [];
-    private (int Epoch, long Since, TimeSpan Length) _rest;
+    private (int Epoch, long Since, TimeSpan Length) _pause;
     private long? _checkpointAt;
     private long? _failingSince;
 
@@ -30,7 +30,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     /// <summary>Whether the last round has moved records, and more wait.</summary>
     public bool IsBusy { get; private set; }
 
-    public bool IsDue(MirrorTopic topic) => topic.Epoch != _rest.Epoch || time.GetElapsedTime(_rest.Since) >= _rest.Length;
+    public bool IsDue(MirrorTopic topic) => topic.Epoch != _pause.Epoch || time.GetElapsedTime(_pause.Since) >= _pause.Length;
 
     /// <param name="finalEnds">Our ends by partition, if writers are shut out and no transaction is open.</param>
     /// <returns>Whether the source has all records up to those ends.</returns>
@@ -39,19 +39,19 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         var began = time.GetTimestamp();
         var isRequested = topic.State != MirrorState.Switched;
         IsBusy = false;
-        _rest = (topic.Epoch, began, isRequested ? TimeSpan.Zero : WatchInterval);
+        _pause = (topic.Epoch, began, isRequested ? TimeSpan.Zero : WatchInterval);
         try
         {
             var obstacles = new FailbackBlockers(topic, round);
-            Reject(obstacles.OfTopic);
+            ThrowIfBlocked(obstacles.OfTopic);
             AddPartitions(topic, round);
             if (isRequested)
             {
-                Note = await ReturnAsync(topic, round, obstacles, finalEnds, cancellation);
+                Note = await ReplayToSourceAsync(topic, round, obstacles, finalEnds, cancellation);
             }
             else
             {
-                Note = await WatchAsync(topic, round, obstacles, cancellation);
+                Note = await CheckFailbackPossibleAsync(topic, round, obstacles, cancellation);
             }
 
             _failingSince = null;
@@ -60,14 +60,14 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
                 return false;
             }
 
-            return round.Source.PartitionsOf(topic.Name) >= finalEnds.Count
+            return round.Source.GetPartitionCount(topic.Name) >= finalEnds.Count
                 && _partitions.Select(partition => partition.Settled).SequenceEqual(finalEnds);
         }
         catch (Exception e) when (IsPermanent(e))
         {
             // A survey reads all that waits, and must not run all the time.
             _isCleared = false;
-            _rest = (topic.Epoch, began, WatchInterval + (10 * time.GetElapsedTime(began)));
+            _pause = (topic.Epoch, began, WatchInterval + (10 * time.GetElapsedTime(began)));
             Note = new MirrorNote(topic.Name, $"Records cannot flow back. {e.Message}", IsWarning: isRequested);
             if (finalEnds is not null)
             {
@@ -97,7 +97,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     public static List<long> CheckpointsOf(MirrorTopic topic)
     {
         List<long> checkpoints = [];
-        for (var chunk = 0; topic.Marks.GetValueOrDefault(MarkOf(chunk)) is { } text; chunk++)
+        for (var chunk = 0; topic.Marks.GetValueOrDefault(GetCheckpointMarkName(chunk)) is { } text; chunk++)
         {
             checkpoints.AddRange(text.Split(',').Select(offset => long.Parse(offset, CultureInfo.InvariantCulture)));
         }
@@ -113,7 +113,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             or ErrorCode.PolicyViolation or ErrorCode.UnsupportedVersion,
     };
 
-    private static void Reject(string? obstacle)
+    private static void ThrowIfBlocked(string? obstacle)
     {
         if (obstacle is not null)
         {
@@ -121,22 +121,22 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         }
     }
 
-    private static string MarkOf(int chunk) => $"back.{chunk}";
+    private static string GetCheckpointMarkName(int chunk) => $"back.{chunk}";
 
-    private async Task<MirrorNote?> WatchAsync(MirrorTopic topic, FailbackRound round, FailbackBlockers obstacles, CancellationToken cancellation)
+    private async Task<MirrorNote?> CheckFailbackPossibleAsync(MirrorTopic topic, FailbackRound round, FailbackBlockers obstacles, CancellationToken cancellation)
     {
         _isCleared = false;
         try
         {
-            await ForEachAsync(round, CheckPartitionAsync, cancellation);
+            await ForEachPartitionAsync(round, CheckPartitionAsync, cancellation);
         }
         catch (MirrorRejectedException e)
         {
             return new MirrorNote(topic.Name, $"The source differs from this cluster, so records cannot flow back. {e.Message}", IsWarning: true);
         }
 
-        _partitions.ForEach(partition => Reject(obstacles.OfRetention(partition.Name, partition.Next)));
-        if (Waiting(round) == 0)
+        _partitions.ForEach(partition => ThrowIfBlocked(obstacles.CheckRetention(partition.Name, partition.Next)));
+        if (CountPendingRecords(round) == 0)
         {
             return null;
         }
@@ -146,11 +146,11 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             return new MirrorNote(topic.Name, $"Records cannot flow back. {timestampError}");
         }
 
-        return obstacles.Outlook();
+        return obstacles.PredictBlockers();
 
         Task CheckPartitionAsync(PartitionReturn partition, int lane)
         {
-            if (round.Source.EndOf(partition.Name) == partition.Next && !topic.IsForced)
+            if (round.Source.GetEndOffset(partition.Name) == partition.Next && !topic.IsForced)
             {
                 return Task.CompletedTask;
             }
@@ -159,26 +159,26 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         }
     }
 
-    private async Task<MirrorNote> ReturnAsync(
+    private async Task<MirrorNote> ReplayToSourceAsync(
         MirrorTopic topic, FailbackRound round, FailbackBlockers obstacles, IReadOnlyList<long>? finalEnds, CancellationToken cancellation)
     {
         if (!_isCleared)
         {
-            await ForEachAsync(round, CheckAndSurveyAsync, cancellation);
+            await ForEachPartitionAsync(round, CheckAndSurveyAsync, cancellation);
             await Services.ForkCopy.ReturnAsync(round.Context, topic.Name, cancellation);
             await round.Context.MarkFlowAsync(topic, cancellation);
             _isCleared = true;
         }
 
         var before = _partitions.Sum(partition => partition.Next);
-        if (round.Source.PartitionsOf(topic.Name) < _partitions.Count)
+        if (round.Source.GetPartitionCount(topic.Name) < _partitions.Count)
         {
             await round.Source.Admin.CreatePartitionsAsync(topic.Name, _partitions.Count, cancellation);
         }
 
-        await ForEachAsync(round, FlowAsync, cancellation);
-        await SaveAsync(topic, round.Context, cancellation);
-        var waiting = Waiting(round);
+        await ForEachPartitionAsync(round, FlowAsync, cancellation);
+        await SaveCheckpointAsync(topic, round.Context, cancellation);
+        var waiting = CountPendingRecords(round);
         IsBusy = waiting > 0 && _partitions.Sum(partition => partition.Next) > before;
         return new MirrorNote(topic.Name, (waiting, topic.State) switch
         {
@@ -193,10 +193,10 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             var index = partition.Name.Partition;
             long? finalEnd = index < finalEnds?.Count ? finalEnds[index] : null;
             await partition.CheckAsync(round, lane, finalEnd, cancellation);
-            Reject(obstacles.OfRetention(partition.Name, partition.Next));
-            if (partition.Next < round.Own.EndOf(partition.Name))
+            ThrowIfBlocked(obstacles.CheckRetention(partition.Name, partition.Next));
+            if (partition.Next < round.Own.GetEndOffset(partition.Name))
             {
-                Reject(obstacles.OfTimestamps);
+                ThrowIfBlocked(obstacles.OfTimestamps);
             }
         }
 
@@ -206,14 +206,14 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             if (obstacles.NeedsSurvey)
             {
                 var survey = await partition.SurveyAsync(round, lane, cancellation);
-                Reject(obstacles.OfSurvey(partition.Name, survey));
+                ThrowIfBlocked(obstacles.CheckSurvey(partition.Name, survey));
             }
         }
 
         async Task FlowAsync(PartitionReturn partition, int lane)
         {
             // A partition that the source has just got takes its turn in the next round.
-            if (partition.Name.Partition < round.Source.PartitionsOf(topic.Name))
+            if (partition.Name.Partition < round.Source.GetPartitionCount(topic.Name))
             {
                 await CheckAsync(partition, lane);
                 await partition.FlowAsync(round, lane, obstacles, cancellation);
@@ -221,12 +221,12 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         }
     }
 
-    private long Waiting(FailbackRound round) => _partitions.Sum(partition => Math.Max(0, round.Own.EndOf(partition.Name) - partition.Next));
+    private long CountPendingRecords(FailbackRound round) => _partitions.Sum(partition => Math.Max(0, round.Own.GetEndOffset(partition.Name) - partition.Next));
 
     /// <summary>Lets all partitions work to the end, in a new order each time, and throws the worst error.</summary>
-    private async Task ForEachAsync(FailbackRound round, Func<PartitionReturn, int, Task> work, CancellationToken cancellation)
+    private async Task ForEachPartitionAsync(FailbackRound round, Func<PartitionReturn, int, Task> work, CancellationToken cancellation)
     {
-        var all = Task.WhenAll(_partitions.Shuffle().Select(partition => round.InLaneAsync(lane => work(partition, lane), cancellation)));
+        var all = Task.WhenAll(_partitions.Shuffle().Select(partition => round.RunInLaneAsync(lane => work(partition, lane), cancellation)));
         await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var permanentError = all.Exception?.InnerExceptions.Where(IsPermanent).MinBy(error => error.Message, StringComparer.Ordinal);
         await (permanentError is null ? all : Task.FromException(permanentError));
@@ -240,7 +240,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         }
 
         var checkpoints = CheckpointsOf(topic);
-        for (var index = _partitions.Count; index < round.Own.PartitionsOf(topic.Name); index++)
+        for (var index = _partitions.Count; index < round.Own.GetPartitionCount(topic.Name); index++)
         {
             // A checkpoint from before the last cutover is below its offset, and so has no effect.
             _partitions.Add(new PartitionReturn(
@@ -253,7 +253,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     }
 
     /// <summary>Saves the next supervisor from reading all that has flowed back since the cutover.</summary>
-    private async Task SaveAsync(MirrorTopic topic, MirrorContext context, CancellationToken cancellation)
+    private async Task SaveCheckpointAsync(MirrorTopic topic, MirrorContext context, CancellationToken cancellation)
     {
         if (_checkpointAt is { } last && time.GetElapsedTime(last) < CheckpointInterval)
         {
@@ -261,7 +261,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         }
 
         var marks = _partitions.Select(partition => partition.Settled).Chunk(PartitionsPerMark)
-            .Select((offsets, chunk) => KeyValuePair.Create(MarkOf(chunk), (string?)string.Join(',', offsets)))
+            .Select((offsets, chunk) => KeyValuePair.Create(GetCheckpointMarkName(chunk), (string?)string.Join(',', offsets)))
             .Where(mark => topic.Marks.GetValueOrDefault(mark.Key) != mark.Value).ToDictionary();
         if (marks.Count > 0)
         {

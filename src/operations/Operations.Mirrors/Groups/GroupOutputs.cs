@@ -31,7 +31,7 @@ internal static partial class GroupOutputs
 
         var inputs = offsets.Keys.Union(here.Offsets.Keys).Select(partition => partition.Topic).ToHashSet();
         var isStreams = group.StartsWith(SqlPrefix, StringComparison.Ordinal) || inputs.Any(IsInternal)
-            || offsets.Values.Any(offset => IsOfStreams(offset.Metadata));
+            || offsets.Values.Any(offset => IsStreamsMetadata(offset.Metadata));
         return MayBeOutput;
 
         bool MayBeOutput(MissingRecords missing)
@@ -60,7 +60,7 @@ internal static partial class GroupOutputs
     /// <summary>
     /// Kafka Streams commits, in Base64, a version of 1 or 2 and the partition's time in 8 bytes. Milena's library begins with the task's time.
     /// </summary>
-    private static bool IsOfStreams(string metadata) => TaskTime().IsMatch(metadata) || IsKafkaStreamsMetadata(metadata);
+    private static bool IsStreamsMetadata(string metadata) => TaskTime().IsMatch(metadata) || IsKafkaStreamsMetadata(metadata);
 
     private static bool IsKafkaStreamsMetadata(string metadata) =>
         Base64.IsValid(metadata, out var length) && length > sizeof(long) && Convert.FromBase64String(metadata)[0] is 1 or 2;

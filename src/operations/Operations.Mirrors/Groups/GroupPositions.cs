@@ -54,9 +54,9 @@ internal sealed class GroupPositions
             changed.Add((group, tracked));
         }
 
-        await ReleaseAsync(context, changed.ConvertAll(group => group.Tracked), cancellation);
+        await ReleaseArrivedOffsetsAsync(context, changed.ConvertAll(group => group.Tracked), cancellation);
         var releasedOffsets = changed.Where(group => group.Tracked.Positions.IsPending)
-            .ToDictionary(group => group.Here.Id, group => ReleasedOf(group.Here, group.Tracked));
+            .ToDictionary(group => group.Here.Id, group => GetWritableOffsets(group.Here, group.Tracked));
         changed.ForEach(group => group.Tracked.LastSeen = group.Here.Offsets);
         return releasedOffsets;
     }
@@ -66,7 +66,7 @@ internal sealed class GroupPositions
     public async Task WriteReleasedAsync(MirrorContext context, OffsetTransfer transfer, CancellationToken cancellation)
     {
         var groups = _groups.Where(group => group.Value.Positions.IsPending || transfer.Ends.Count > 0).ToList();
-        await ReleaseAsync(context, groups.ConvertAll(group => group.Value), cancellation);
+        await ReleaseArrivedOffsetsAsync(context, groups.ConvertAll(group => group.Value), cancellation);
         foreach (var kind in groups.GroupBy(group => group.Value.IsShare, group => group.Key))
         {
             foreach (var chunk in kind.Chunk(OffsetTransfer.GroupsAtOnce))
@@ -111,7 +111,7 @@ internal sealed class GroupPositions
     /// <summary>Forgets all other groups.</summary>
     public void Retain(IEnumerable<string> groups) => _groups.Keys.Except(groups).ToList().ForEach(group => _groups.Remove(group));
 
-    private static async Task ReleaseAsync(MirrorContext context, List<TrackedGroup> groups, CancellationToken cancellation)
+    private static async Task ReleaseArrivedOffsetsAsync(MirrorContext context, List<TrackedGroup> groups, CancellationToken cancellation)
     {
         var following = context.Topics.Where(topic => topic.State < MirrorState.Switched).ToDictionary(topic => topic.Name);
         var repartitions = groups.ToDictionary(group => group, group => group.RepartitionTopics.Where(following.ContainsKey)
@@ -133,7 +133,7 @@ internal sealed class GroupPositions
     /// Leaves out the released offsets that would take one away from a consumer that is starting here: <see cref="OffsetRefresh"/> has just
     /// written it, and the consumer has yet to read it.
     /// </summary>
-    private static Offsets ReleasedOf(LocalGroup group, TrackedGroup tracked)
+    private static Offsets GetWritableOffsets(LocalGroup group, TrackedGroup tracked)
     {
         return tracked.Released.Where(released => CanWrite(released.Key, released.Value)).ToDictionary();
 

@@ -14,7 +14,7 @@ internal sealed class GroupSettingsCopier : IMirrorCopier
     public async Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation)
     {
         var own = await context.Own.Admin.ListConfigResourcesAsync([ConfigResourceType.Group], cancellation).ConfigureAwait(false);
-        var groups = (await ListSourceAsync(context.Source.Admin, cancellation).ConfigureAwait(false)).Union(own)
+        var groups = (await ListSourceGroupsAsync(context.Source.Admin, cancellation).ConfigureAwait(false)).Union(own)
             .Where(group => context.Settings.TakesGroup(group.Name));
         var source = new Dictionary<(string Group, string Name), string>();
         var here = new Dictionary<(string Group, string Name), string>();
@@ -25,8 +25,8 @@ internal sealed class GroupSettingsCopier : IMirrorCopier
             var localConfigs = await context.Own.Admin.DescribeConfigsAsync(sourceConfigs.Succeeded.Intersect(own), cancellation: cancellation).ConfigureAwait(false);
             localConfigs.ThrowIfFailed();
             errors.AddRange(sourceConfigs.Errors.Values);
-            Collect(sourceConfigs, source);
-            Collect(localConfigs, here);
+            CollectGroupSettings(sourceConfigs, source);
+            CollectGroupSettings(localConfigs, here);
         }
 
         var ledger = new Ledger<(string Group, string Name)>(context, "group", key => [key.Group, key.Name], source, here, errors.Count == 0);
@@ -48,7 +48,7 @@ internal sealed class GroupSettingsCopier : IMirrorCopier
         ];
     }
 
-    private static async Task<IEnumerable<ConfigResource>> ListSourceAsync(AdminClient source, CancellationToken cancellation)
+    private static async Task<IEnumerable<ConfigResource>> ListSourceGroupsAsync(AdminClient source, CancellationToken cancellation)
     {
         try
         {
@@ -61,7 +61,7 @@ internal sealed class GroupSettingsCopier : IMirrorCopier
         }
     }
 
-    private static void Collect(
+    private static void CollectGroupSettings(
         Results<ConfigResource, IReadOnlyDictionary<string, ConfigEntry>> described, Dictionary<(string Group, string Name), string> values)
     {
         foreach (var (group, settings) in described.Values)

@@ -14,14 +14,14 @@ internal sealed record LocalGroup(string Id, bool IsShare, MirroredGroup Stored,
     public static async Task<List<LocalGroup>> ReadAsync(
         AdminClient own, IEnumerable<string> groups, bool areShare, Dictionary<string, ClientException> errors, CancellationToken cancellation)
     {
-        var stored = Keep(await own.CopyGroupOffsetsAsync(groups, areShare, null, cancellation), errors);
+        var stored = CollectErrorsAndGetValues(await own.CopyGroupOffsetsAsync(groups, areShare, null, cancellation), errors);
         if (!areShare)
         {
             return [.. stored.Select(group => new LocalGroup(group.Key, IsShare: false, group.Value, group.Value.Offsets))];
         }
 
         var existing = stored.Where(group => group.Value.Type == OffsetTransfer.ShareType).Select(group => group.Key);
-        var starts = Keep(await own.ListShareOffsetsAsync(existing, cancellation), errors);
+        var starts = CollectErrorsAndGetValues(await own.ListShareOffsetsAsync(existing, cancellation), errors);
         return [.. stored.Where(group => !errors.ContainsKey(group.Key)).Select(group => CreateShareGroup(group.Key, group.Value))];
 
         LocalGroup CreateShareGroup(string id, MirroredGroup group)
@@ -44,7 +44,7 @@ internal sealed record LocalGroup(string Id, bool IsShare, MirroredGroup Stored,
     }
 
     /// <summary>The values of a call about groups. Its errors go to <paramref name="errors"/>.</summary>
-    public static IReadOnlyDictionary<string, T> Keep<T>(Results<string, T> results, Dictionary<string, ClientException> errors)
+    public static IReadOnlyDictionary<string, T> CollectErrorsAndGetValues<T>(Results<string, T> results, Dictionary<string, ClientException> errors)
     {
         // A group that is not found has no offsets.
         foreach (var (group, error) in results.Errors.Where(failed => failed.Value.Code != ErrorCode.GroupIdNotFound))

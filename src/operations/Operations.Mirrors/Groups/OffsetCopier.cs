@@ -8,7 +8,7 @@ namespace Milena.Operations.Mirrors.Groups;
 internal sealed class OffsetCopier : IMirrorCopier
 {
     /// <summary>How long the status names a group after it has committed on both sides. Groups do not commit in every round.</summary>
-    private static readonly TimeSpan Memory = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan WarningRetention = TimeSpan.FromMinutes(2);
 
     private readonly Dictionary<(string Group, string Topic), long> _onBothSides = [];
     private readonly GroupPositions _positions = new();
@@ -34,18 +34,18 @@ internal sealed class OffsetCopier : IMirrorCopier
         var readOnBothSides = new HashSet<(string Group, string Topic)>();
         var pending = new List<MirrorNote>();
         var listed = await context.Source.Admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false);
-        foreach (var (chunk, areShare) in Choose(context, listed))
+        foreach (var (chunk, areShare) in SelectMirroredGroups(context, listed))
         {
             var localGroups = await transfer.ReadHereAsync(chunk.Select(group => group.Id), areShare, cancellation).ConfigureAwait(false);
             var source = await transfer.ReadSourceAsync(localGroups.Select(group => group.Id), areShare, cancellation).ConfigureAwait(false);
             var heldBack = await _positions.HoldAsync(context, localGroups, source, outputs: null, onlyLost: false, cancellation);
             await transfer.WriteAsync(localGroups, source, heldBack, cancellation).ConfigureAwait(false);
-            pending.AddRange(localGroups.Where(group => heldBack.ContainsKey(group.Id) && IsHeld(group, source[group.Id])).Select(PendingNote));
+            pending.AddRange(localGroups.Where(group => heldBack.ContainsKey(group.Id) && HasPendingOffset(group, source[group.Id])).Select(CreatePendingNote));
             readOnBothSides.UnionWith(await FindReadOnBothSidesAsync(context, chunk, localGroups, cancellation).ConfigureAwait(false));
         }
 
         _positions.Retain(listed.Select(group => group.Id));
-        Remember(transfer.OnBothSides, context.Time);
+        TrackCommitsOnBothSides(transfer.OnBothSides, context.Time);
         return
         [
             .. readOnBothSides.Union(_onBothSides.Keys).Order().Select(side => new MirrorNote(
@@ -56,7 +56,7 @@ internal sealed class OffsetCopier : IMirrorCopier
             .. transfer.Notes,
             .. pending,
             .. returned,
-            .. LeftOut(context, listed),
+            .. DescribeUnmatchedGroups(context, listed),
         ];
     }
 
@@ -84,7 +84,7 @@ internal sealed class OffsetCopier : IMirrorCopier
         {
             var source = await transfer.ReadSourceAsync(here.Select(group => group.Id), areShare, cancellation).ConfigureAwait(false);
             var ids = await transfer.SourceIdsAsync(cancellation).ConfigureAwait(false);
-            var partitions = PartitionsOf(topics.Where(topic => ids.ContainsKey(topic.Name)));
+            var partitions = ListPartitions(topics.Where(topic => ids.ContainsKey(topic.Name)));
             var stableReads = source
                 .Where(group => !areShare && group.Value.Count > 0)
                 .Select(group => ReadStableOffsetsAsync(context, group.Key, group.Value, partitions, ids, cancellation));
@@ -107,7 +107,7 @@ internal sealed class OffsetCopier : IMirrorCopier
     /// <summary>The chosen groups of a cluster, in portions of one kind.</summary>
     internal static async Task<IEnumerable<(GroupListing[] Groups, bool AreShare)>> ListAsync(
         MirrorContext context, MilenaClient cluster, CancellationToken cancellation) =>
-        Choose(context, await cluster.Admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false));
+        SelectMirroredGroups(context, await cluster.Admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false));
 
     /// <summary>Whether the offsets of a group are copied by its name. Those of SQL queries come with their statements.</summary>
     internal static bool Copies(MirrorSettings settings, string group) => settings.TakesGroup(group)
@@ -143,10 +143,10 @@ internal sealed class OffsetCopier : IMirrorCopier
     }
 
     /// <summary>Whether the mirror still sets an offset of a group, and that offset is not the source's.</summary>
-    private static bool IsHeld(LocalGroup group, Dictionary<TopicPartition, CommittedOffset> source) => source.Any(
+    private static bool HasPendingOffset(LocalGroup group, Dictionary<TopicPartition, CommittedOffset> source) => source.Any(
         there => !group.Offsets.TryGetValue(there.Key, out var here) || (here.IsCopied && here.Offset != there.Value.Offset));
 
-    private MirrorNote PendingNote(LocalGroup group)
+    private MirrorNote CreatePendingNote(LocalGroup group)
     {
         var (text, isLost) = _positions.Describe(group.Id)!.Value;
         if (isLost)
@@ -158,7 +158,7 @@ internal sealed class OffsetCopier : IMirrorCopier
     }
 
     /// <summary>Without this note, a mistyped pattern shows only when a consumer has moved and finds no offsets.</summary>
-    private static MirrorNote[] LeftOut(MirrorContext context, IEnumerable<GroupListing> listed)
+    private static MirrorNote[] DescribeUnmatchedGroups(MirrorContext context, IEnumerable<GroupListing> listed)
     {
         var unmatched = listed
             .Select(group => group.Id)
@@ -173,10 +173,10 @@ internal sealed class OffsetCopier : IMirrorCopier
         return [new("other groups", $"They do not match, so their offsets are not copied: {Diagnostics.Checks.Names(unmatched)}.")];
     }
 
-    private static IEnumerable<(GroupListing[] Groups, bool AreShare)> Choose(MirrorContext context, IEnumerable<GroupListing> listed) =>
-        OffsetTransfer.Portions(listed.Where(group => Copies(context.Settings, group.Id)));
+    private static IEnumerable<(GroupListing[] Groups, bool AreShare)> SelectMirroredGroups(MirrorContext context, IEnumerable<GroupListing> listed) =>
+        OffsetTransfer.ChunkGroupsByKind(listed.Where(group => Copies(context.Settings, group.Id)));
 
-    private static IEnumerable<TopicPartition> PartitionsOf(IEnumerable<MirrorTopic> topics) =>
+    private static IEnumerable<TopicPartition> ListPartitions(IEnumerable<MirrorTopic> topics) =>
         topics.SelectMany(topic => Enumerable.Range(0, topic.PartitionCount).Select(partition => new TopicPartition(topic.Name, partition)));
 
     /// <summary>Members on both sides are in order as long as they read different topics.</summary>
@@ -192,9 +192,9 @@ internal sealed class OffsetCopier : IMirrorCopier
             .Where(read.Contains);
     }
 
-    private void Remember(HashSet<(string Group, string Topic)> onBothSides, TimeProvider time)
+    private void TrackCommitsOnBothSides(HashSet<(string Group, string Topic)> onBothSides, TimeProvider time)
     {
-        foreach (var (entry, _) in _onBothSides.Where(side => time.GetElapsedTime(side.Value) > Memory).ToList())
+        foreach (var (entry, _) in _onBothSides.Where(side => time.GetElapsedTime(side.Value) > WarningRetention).ToList())
         {
             _onBothSides.Remove(entry);
         }

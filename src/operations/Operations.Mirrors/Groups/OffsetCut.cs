@@ -19,7 +19,7 @@ internal static class OffsetCut
     {
         var transfer = OffsetTransfer.OfAllTopics(context, sealedTopics);
         var listed = await context.Own.Admin.ListGroupsAsync(cancellation: cancellation);
-        foreach (var (chunk, areShare) in OffsetTransfer.Portions(listed))
+        foreach (var (chunk, areShare) in OffsetTransfer.ChunkGroupsByKind(listed))
         {
             await transfer.RepeatAsync(
                 chunk.Select(group => group.Id), areShare, here => ApplyAsync(context, transfer, here, cancellation), cancellation);

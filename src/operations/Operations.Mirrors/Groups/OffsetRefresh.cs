@@ -13,10 +13,10 @@ namespace Milena.Operations.Mirrors.Groups;
 public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
 {
     /// <summary>The consumer's other requests wait behind this one, so it is asked to retry after this time.</summary>
-    private static readonly TimeSpan Attempt = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(4);
 
     /// <summary>After this time without a failure, a group waits again from the start.</summary>
-    private static readonly TimeSpan Memory = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan FailureRetention = TimeSpan.FromMinutes(1);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<(string Mirror, string Group), (long First, long Last)> _failures = [];
@@ -32,10 +32,10 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
         var names = partitions.Select(partition => partition.Topic).ToHashSet();
         var topics = context.Topics.Where(topic => names.Contains(topic.Name)).ToList();
         var began = time.GetTimestamp();
-        using var attempt = new CancellationTokenSource(Attempt, time);
+        using var attempt = new CancellationTokenSource(AttemptTimeout, time);
         try
         {
-            var isCurrent = await CopyAsync(context, topics, group, isShare, partitions, attempt.Token).ConfigureAwait(false);
+            var isCurrent = await RefreshOffsetsAsync(context, topics, group, isShare, partitions, attempt.Token).ConfigureAwait(false);
             lock (_gate)
             {
                 _failures.Remove((context.Name, group));
@@ -50,7 +50,7 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
             var isDenied = e is ClientException { Code: ErrorCode.GroupAuthorizationFailed or ErrorCode.TopicAuthorizationFailed };
             if (!isSourceAbandoned && !isDenied)
             {
-                var failingFor = Failed((context.Name, group), began);
+                var failingFor = RecordFailure((context.Name, group), began);
                 if (failingFor < context.Settings.GroupsWait)
                 {
                     return false;
@@ -63,7 +63,7 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
         }
     }
 
-    private static async Task<bool> CopyAsync(
+    private static async Task<bool> RefreshOffsetsAsync(
         MirrorContext context, List<MirrorTopic> topics, string id, bool isShare, IReadOnlyList<TopicPartition> partitions,
         CancellationToken cancellation)
     {
@@ -149,11 +149,11 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
     }
 
     /// <returns>For how long the group's attempts have failed.</returns>
-    private TimeSpan Failed((string Mirror, string Group) key, long began)
+    private TimeSpan RecordFailure((string Mirror, string Group) key, long began)
     {
         lock (_gate)
         {
-            foreach (var (old, _) in _failures.Where(failure => time.GetElapsedTime(failure.Value.Last) > Memory).ToList())
+            foreach (var (old, _) in _failures.Where(failure => time.GetElapsedTime(failure.Value.Last) > FailureRetention).ToList())
             {
                 _failures.Remove(old);
             }

@@ -50,7 +50,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
     }
 
     /// <summary>Groups in portions of one kind.</summary>
-    public static IEnumerable<(GroupListing[] Groups, bool AreShare)> Portions(IEnumerable<GroupListing> listed) =>
+    public static IEnumerable<(GroupListing[] Groups, bool AreShare)> ChunkGroupsByKind(IEnumerable<GroupListing> listed) =>
         listed.Where(group => group.Id.Length > 0).GroupBy(group => group.Type.Equals(ShareType, StringComparison.OrdinalIgnoreCase))
             // Start offsets are set without a comparison, so little time may pass between reading and writing them.
             .SelectMany(kind => kind.Chunk(kind.Key ? 1 : GroupsAtOnce).Select(chunk => (chunk, kind.Key)));
@@ -145,7 +145,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         var listing = areShare
             ? source.ListShareOffsetsAsync(groups, cancellation)
             : source.ListGroupOffsetsAsync(groups, cancellation: cancellation);
-        var found = Keep(await listing.ConfigureAwait(false));
+        var found = CollectErrorsAndGetValues(await listing.ConfigureAwait(false));
         var ids = await SourceIdsAsync(cancellation).ConfigureAwait(false);
         return found.ToDictionary(
             group => group.Key, group => group.Value.Where(pair => ids.ContainsKey(pair.Key.Topic) && LimitOf(pair.Key) is not null).ToDictionary());
@@ -167,15 +167,15 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
             areShare = group.IsShare;
             if (group.IsOfOtherKind)
             {
-                Warn(group.Id, $"Its offsets are not copied: this cluster has a {group.Stored.Type} group with this id. Delete that group.");
+                AddWarning(group.Id, $"Its offsets are not copied: this cluster has a {group.Stored.Type} group with this id. Delete that group.");
             }
-            else if (await ChangesOfAsync(group, source[group.Id], held.GetValueOrDefault(group.Id), starts, cancellation) is { Count: > 0 } groupChanges)
+            else if (await PrepareChangesAsync(group, source[group.Id], held.GetValueOrDefault(group.Id), starts, cancellation) is { Count: > 0 } groupChanges)
             {
                 changes[group.Id] = groupChanges;
             }
         }
 
-        return await ApplyAsync(changes, areShare, cancellation).ConfigureAwait(false);
+        return await ApplyChangesAsync(changes, areShare, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Sets offsets of a group, and keeps what is noted with them.</summary>
@@ -197,16 +197,16 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         {
             if (group.Offsets.TryGetValue(partition, out var former))
             {
-                var change = Change(group, partition, new(offset, former.Metadata), former.SourceOffset);
+                var change = CreateChange(group, partition, new(offset, former.Metadata), former.SourceOffset);
                 changes.Add(change with { IsCopied = former.IsCopied });
             }
             else
             {
-                changes.Add(Change(group, partition, new(offset), sourceOffset: -1));
+                changes.Add(CreateChange(group, partition, new(offset), sourceOffset: -1));
             }
         }
 
-        return await ApplyAsync(new() { [group.Id] = changes }, group.IsShare, cancellation);
+        return await ApplyChangesAsync(new() { [group.Id] = changes }, group.IsShare, cancellation);
     }
 
     public void ThrowIfFailed()
@@ -227,7 +227,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         }
     }
 
-    private async Task<List<MirroredOffsetChange>> ChangesOfAsync(
+    private async Task<List<MirroredOffsetChange>> PrepareChangesAsync(
         LocalGroup group, Dictionary<TopicPartition, CommittedOffset> source, IReadOnlyDictionary<TopicPartition, CommittedOffset>? released,
         IReadOnlyDictionary<TopicPartition, long> starts, CancellationToken cancellation)
     {
@@ -249,7 +249,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
 
             // A share group's record here is always the source's offset: its own is at the share coordinator.
             CommittedOffset? noted = group.IsShare ? new(Math.Min(there.Offset, limit)) : null;
-            changes.Add(Change(group, partition, decision == OffsetDecision.Take ? next : noted, there.Offset));
+            changes.Add(CreateChange(group, partition, decision == OffsetDecision.Take ? next : noted, there.Offset));
             if (decision == OffsetDecision.Take && next.Offset != here?.Offset)
             {
                 movedOffsets[partition] = next.Offset;
@@ -292,7 +292,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
                 await Task.Delay(RetryBackoff, context.Time, cancellation);
                 return await TryMoveSharesAsync(group, starts, cancellation);
             case { Code: ErrorCode.NonEmptyGroup }:
-                Warn(group.Id, $"Its start offsets in {string.Join(", ", starts.Keys.Select(key => key.Topic).Distinct())} are pending while it "
+                AddWarning(group.Id, $"Its start offsets in {string.Join(", ", starts.Keys.Select(key => key.Topic).Distinct())} are pending while it "
                     + "has members in this cluster. Stop them all for a moment.");
                 return false;
             case var error:
@@ -301,19 +301,19 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         }
     }
 
-    private MirroredOffsetChange Change(LocalGroup group, TopicPartition partition, CommittedOffset? next, long sourceOffset) =>
+    private MirroredOffsetChange CreateChange(LocalGroup group, TopicPartition partition, CommittedOffset? next, long sourceOffset) =>
         new(_topics[partition.Topic], partition.Partition, group.Stored.Offsets.GetValueOrDefault(partition), next, sourceOffset);
 
-    private async Task<List<string>> ApplyAsync(Dictionary<string, List<MirroredOffsetChange>> changes, bool areShare, CancellationToken cancellation)
+    private async Task<List<string>> ApplyChangesAsync(Dictionary<string, List<MirroredOffsetChange>> changes, bool areShare, CancellationToken cancellation)
     {
         var written = await context.Own.Admin.CopyGroupOffsetsAsync(changes.Keys, areShare, group => changes[group], cancellation)
             .ConfigureAwait(false);
         // A note that was skipped changes no offset, and is not worth waiting for.
-        return [.. Keep(written).Where(pair => pair.Value.Skipped > 0 && changes[pair.Key].Exists(change => change.Next is not null))
+        return [.. CollectErrorsAndGetValues(written).Where(pair => pair.Value.Skipped > 0 && changes[pair.Key].Exists(change => change.Next is not null))
             .Select(pair => pair.Key)];
     }
 
-    private void Warn(string group, string text) => Notes.Add(new(SubjectOf(group), text, IsWarning: true));
+    private void AddWarning(string group, string text) => Notes.Add(new(SubjectOf(group), text, IsWarning: true));
 
-    private IReadOnlyDictionary<string, T> Keep<T>(Results<string, T> results) => LocalGroup.Keep(results, Errors);
+    private IReadOnlyDictionary<string, T> CollectErrorsAndGetValues<T>(Results<string, T> results) => LocalGroup.CollectErrorsAndGetValues(results, Errors);
 }

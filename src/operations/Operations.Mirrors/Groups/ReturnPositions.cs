@@ -19,7 +19,7 @@ internal sealed class ReturnPositions
     {
         // A topic whose failback is requested counts also while the source does not take its records.
         var returned = context.Topics.Where(topic => topic.State > MirrorState.Switched)
-            .SelectMany(topic => EndsAtSource(context, topic)).ToDictionary();
+            .SelectMany(topic => GetSourceEnds(context, topic)).ToDictionary();
         var heldBack = new Dictionary<string, Offsets>();
         List<MissingRecords>? backlog = null;
         foreach (var group in groups)
@@ -56,7 +56,7 @@ internal sealed class ReturnPositions
     public void Retain(IEnumerable<string> groups) => _groups.Keys.Except(groups).ToList().ForEach(group => _groups.Remove(group));
 
     /// <remarks>No transaction is open at a common end, so each is a last stable offset too.</remarks>
-    private static IEnumerable<(TopicPartition, LogEnds)> EndsAtSource(MirrorContext context, MirrorTopic topic)
+    private static IEnumerable<(TopicPartition, LogEnds)> GetSourceEnds(MirrorContext context, MirrorTopic topic)
     {
         var ends = context.CommonEnds(topic) ?? [];
         return Enumerable.Range(0, topic.PartitionCount)

@@ -33,15 +33,15 @@ internal static class Backlog
             from partition in topic.Partitions
             select (Name: new TopicPartition(topic.Name, partition.Partition), HasLeader: partition.Leader is not null)).ToList();
         var withLeader = partitions.Where(partition => partition.HasLeader).Select(partition => partition.Name);
-        var ends = await LatestAsync(source, withLeader, readCommitted: false, cancellation);
+        var ends = await ListEndOffsetsAsync(source, withLeader, readCommitted: false, cancellation);
         var arrived = await ReadArrivedAsync(context, partitions.Select(partition => partition.Name), cancellation);
         var behind = ends.Where(end => end.Value > arrived.GetValueOrDefault(end.Key).Stable).Select(end => end.Key).ToList();
         var producers = (await source.DescribeProducersAsync(behind, cancellation)).Values;
-        var ongoing = await FindOngoingAsync(source, producers.Values.SelectMany(states => states), cancellation);
+        var ongoing = await FindOngoingProducersAsync(source, producers.Values.SelectMany(states => states), cancellation);
 
         // A group's offsets may show before the other markers of their transaction. These are written by now, unless a producer is still open.
         var transactional = behind.Where(partition => producers.GetValueOrDefault(partition)?.Any(IsTransactional) != false).ToHashSet();
-        var endsAfterMarkers = await LatestAsync(source, transactional, false, cancellation);
+        var endsAfterMarkers = await ListEndOffsetsAsync(source, transactional, false, cancellation);
         return
         [
             .. from partition in partitions.Select(partition => partition.Name).Except(ends.Keys).Concat(behind)
@@ -89,15 +89,15 @@ internal static class Backlog
             .SelectMany(topic => topic.Partitions.Where(partition => partition.Leader is not null)
                 .Select(partition => new TopicPartition(topic.Name, partition.Partition)).Intersect(wanted[topic.Name]))
             .ToList();
-        var stable = await LatestAsync(context.Own.Admin, partitionsWithLeader, readCommitted: true, cancellation);
-        var ends = await LatestAsync(context.Own.Admin, partitionsWithLeader, readCommitted: false, cancellation);
+        var stable = await ListEndOffsetsAsync(context.Own.Admin, partitionsWithLeader, readCommitted: true, cancellation);
+        var ends = await ListEndOffsetsAsync(context.Own.Admin, partitionsWithLeader, readCommitted: false, cancellation);
 
         // A forced cutover that has begun meanwhile appends markers, and lets writers in. Those offsets are not the source's.
         var latest = context.FindLatestTopics();
         var stillFollowing = latest.Where(topic => !topic.HasLeftSource()).Select(topic => topic.Name).ToHashSet();
         return ends.Where(end => stillFollowing.Contains(end.Key.Topic) && stable.ContainsKey(end.Key))
             .Select(end => (end.Key, new LogEnds(end.Value, stable[end.Key])))
-            .Concat(latest.Where(topic => wanted.Contains(topic.Name) && topic.HasLeftSource()).SelectMany(topic => FinalEnds(context, topic)))
+            .Concat(latest.Where(topic => wanted.Contains(topic.Name) && topic.HasLeftSource()).SelectMany(topic => GetFinalEnds(context, topic)))
             .ToDictionary();
     }
 
@@ -120,7 +120,7 @@ internal static class Backlog
 
     public static bool IsTransactional(ProducerState producer) => producer.CoordinatorEpoch is not null || producer.TransactionStart is not null;
 
-    private static IEnumerable<(TopicPartition, LogEnds)> FinalEnds(MirrorContext context, MirrorTopic topic)
+    private static IEnumerable<(TopicPartition, LogEnds)> GetFinalEnds(MirrorContext context, MirrorTopic topic)
     {
         var atForcedSwitch = topic.IsForced && !topic.HasFlowedBack() ? ForcedEnds.Find(topic) : null;
         var ends = atForcedSwitch ?? (context.CommonEnds(topic) ?? []).Select(end => new LogEnds(end, end));
@@ -128,7 +128,7 @@ internal static class Backlog
     }
 
     /// <summary>The producers whose open transactions have not begun to commit. The source lists only those that the mirror may describe.</summary>
-    private static async Task<HashSet<long>> FindOngoingAsync(
+    private static async Task<HashSet<long>> FindOngoingProducersAsync(
         AdminClient source, IEnumerable<ProducerState> producers, CancellationToken cancellation)
     {
         if (producers.All(producer => producer.TransactionStart is null))
@@ -147,7 +147,7 @@ internal static class Backlog
         }
     }
 
-    private static async Task<Dictionary<TopicPartition, long>> LatestAsync(
+    private static async Task<Dictionary<TopicPartition, long>> ListEndOffsetsAsync(
         AdminClient admin, IEnumerable<TopicPartition> partitions, bool readCommitted, CancellationToken cancellation)
     {
         var specs = partitions.ToDictionary(partition => partition, _ => OffsetSpec.Latest);

@@ -50,7 +50,7 @@ internal static class ForcedEnds
             topics.SelectMany(topic => topic.Partitions, (topic, partition) => (Topic: topic, Partition: partition)),
             new ParallelOptions { MaxDegreeOfParallelism = MaxParallelFetches, CancellationToken = cancellation },
             async (next, token) => ends[next.Topic.Name][next.Partition.Partition] =
-                await ReadAsync(context.Own, described[next.Topic.Name], next.Partition, next.Topic.Since - MaxClockSkew, token));
+                await ReadEndsBeforeAbortsAsync(context.Own, described[next.Topic.Name], next.Partition, next.Topic.Since - MaxClockSkew, token));
         foreach (var topicChunk in topics.Chunk(TopicsPerRequest))
         {
             await context.ChangeAsync(MirrorAction.Mark, new() { Topics = [.. topicChunk.Select(WithMarks)] }, cancellation);
@@ -58,7 +58,7 @@ internal static class ForcedEnds
 
         AlterMirrorRequest.AlteredTopic WithMarks(MirrorTopic topic)
         {
-            var alteredTopic = MirrorContext.Named(topic);
+            var alteredTopic = MirrorContext.ToAlteredTopic(topic);
             alteredTopic.Values =
             [
                 new() { Name = Mark, Value = topic.Marks[MirrorMarks.Switch] },
@@ -70,7 +70,7 @@ internal static class ForcedEnds
     }
 
     /// <summary>Goes back over the abort markers at the end of a log that were written since the cutover began.</summary>
-    private static async Task<LogEnds> ReadAsync(
+    private static async Task<LogEnds> ReadEndsBeforeAbortsAsync(
         MilenaClient own, TopicDescription topic, MirrorPartition partition, DateTimeOffset since, CancellationToken cancellation)
     {
         var ends = new LogEnds(partition.EndOffset, partition.EndOffset);

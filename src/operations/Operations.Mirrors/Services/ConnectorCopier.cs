@@ -14,7 +14,7 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     private const string Ready = "ready";
 
     /// <summary>Begins the mirror's marks for the connectors that it has created.</summary>
-    private const string Copied = "connector:";
+    private const string CopiedMarkPrefix = "connector:";
 
     /// <summary>A worker of this cluster, for supervisors on nodes without one.</summary>
     private const string OwnUrl = "connect.own.url";
@@ -36,8 +36,8 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     public async Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation)
     {
         _own ??= OpenLocalWorker(context);
-        var source = SourceOf(context);
-        var own = OwnWorker(_own);
+        var source = CreateSourceService(context);
+        var own = CreateLocalService(_own);
         var originals = await ListedConnector.ListAsync(source, cancellation);
         var copies = await ListedConnector.ListAsync(own, cancellation);
         var notes = new List<MirrorNote>();
@@ -53,12 +53,12 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
             }
             catch (ServiceException e)
             {
-                notes.Add(new(original.Name, Describe(e, original, copy), IsWarning: true));
+                notes.Add(new(original.Name, DescribeError(e, original, copy), IsWarning: true));
             }
         }
 
         const string Orphan = $"The source has deleted it, so its last offsets are not known. To run it, unset {ListedConnector.MarkSetting}.";
-        notes.AddRange(copies.Values.Where(copy => !originals.ContainsKey(copy.Name) && MarkOf(copy, context) is (Held, _))
+        notes.AddRange(copies.Values.Where(copy => !originals.ContainsKey(copy.Name) && ParseMark(copy, context) is (Held, _))
             .Select(copy => new MirrorNote(copy.Name, Orphan)));
         if (context.Topics.Any(topic => topic.State is MirrorState.Returning or MirrorState.HandingBack))
         {
@@ -81,7 +81,7 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     public async Task FinishAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
     {
         await ReleaseAllAsync(context, cancellation);
-        var source = SourceOf(context);
+        var source = CreateSourceService(context);
         var originals = await ListedConnector.ListAsync(source, cancellation);
         foreach (var original in originals.Values.Where(connector => !connector.IsSink && !connector.IsStopped))
         {
@@ -103,10 +103,10 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         }
 
         await ReleaseAllAsync(context, cancellation);
-        var own = OwnWorker(_own);
+        var own = CreateLocalService(_own);
         foreach (var copy in (await ListedConnector.ListAsync(own, cancellation)).Values)
         {
-            if (MarkOf(copy, context) is not null && _offsets.TryGetValue(copy.Name, out var offsets))
+            if (ParseMark(copy, context) is not null && _offsets.TryGetValue(copy.Name, out var offsets))
             {
                 await offsets.AdvanceSinkAsync(context, own, cancellation);
             }
@@ -138,16 +138,16 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         throw new InvalidOperationException($"The node that leads the quorum has no Connect worker. Name one of this cluster with {OwnUrl}.");
     }
 
-    private static JsonService OwnWorker(HttpClient client) => new(client, client.BaseAddress!, "This cluster's worker", "application/json");
+    private static JsonService CreateLocalService(HttpClient client) => new(client, client.BaseAddress!, "This cluster's worker", "application/json");
 
-    private JsonService SourceOf(MirrorContext context)
+    private JsonService CreateSourceService(MirrorContext context)
     {
         _source ??= SourceService.Open(context.Settings, context.Settings.ConnectUrl!);
         return new JsonService(_source, _source.BaseAddress!, "The source's worker", "application/json");
     }
 
     /// <returns>Null unless the connector is this mirror's copy.</returns>
-    private static (string State, string Hash)? MarkOf(ListedConnector copy, MirrorContext context) =>
+    private static (string State, string Hash)? ParseMark(ListedConnector copy, MirrorContext context) =>
         copy.Mark?.Split(':', 3) is [var state, var hash, var mirror] && mirror == context.Name ? (state, hash) : null;
 
     private static MirrorNote? DescribeNameConflict(ListedConnector original, ListedConnector local)
@@ -169,13 +169,13 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         MirrorContext context, ListedConnector original, ListedConnector? copy, JsonService source, JsonService own, CancellationToken cancellation)
     {
         var name = original.Name;
-        var mark = copy is null ? null : MarkOf(copy, context);
+        var mark = copy is null ? null : ParseMark(copy, context);
         if (copy is not null && mark is null)
         {
             return DescribeNameConflict(original, copy);
         }
 
-        if (copy is null && context.Marks.ContainsKey(Copied + name))
+        if (copy is null && context.Marks.ContainsKey(CopiedMarkPrefix + name))
         {
             // Its offsets are kept, and may be further than the source's.
             return new(name, "It was deleted here, and is not copied again.");
@@ -188,9 +188,9 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
             mark = (Held, original.Hash);
         }
 
-        if (!context.Marks.ContainsKey(Copied + name))
+        if (!context.Marks.ContainsKey(CopiedMarkPrefix + name))
         {
-            await context.MarkAsync(new Dictionary<string, string?> { [Copied + name] = "copied" }, cancellation);
+            await context.MarkAsync(new Dictionary<string, string?> { [CopiedMarkPrefix + name] = "copied" }, cancellation);
         }
 
         var (state, copiedHash) = mark!.Value;
@@ -264,7 +264,7 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     }
 
     /// <summary>Workers quote settings in their messages.</summary>
-    private static string Describe(ServiceException error, ListedConnector original, ListedConnector? copy)
+    private static string DescribeError(ServiceException error, ListedConnector original, ListedConnector? copy)
     {
         // The second text is that of Kafka's worker, and of Milena's up to 0.3.0. The status does not tell this error from others.
         if (error.Message.StartsWith("No connector class named", StringComparison.Ordinal)

@@ -20,10 +20,10 @@ internal sealed class ConnectorOffsetCopy
     private const int QuietFactor = 5;
 
     /// <summary>A source connector's offsets, which wait for the records that it had written by then.</summary>
-    private readonly PendingPositions<Dictionary<string, string>> _positions = new(AreSame);
+    private readonly PendingPositions<Dictionary<string, string>> _positions = new(AreOffsetsEqual);
 
     /// <summary>The offsets of a stopped connector, and since when they are unchanged.</summary>
-    private (Dictionary<string, string> Offsets, long Since)? _resting;
+    private (Dictionary<string, string> Offsets, long Since)? _stoppedOffsets;
 
     /// <summary>A sink and its offsets at the source, as they were last read.</summary>
     private (ListedConnector Original, Dictionary<string, string> Offsets)? _sink;
@@ -36,21 +36,21 @@ internal sealed class ConnectorOffsetCopy
         _sink = original.IsSink ? (original, offsets) : null;
         if (!original.IsStopped)
         {
-            _resting = null;
+            _stoppedOffsets = null;
         }
-        else if (_resting is not { } last || !AreSame(last.Offsets, offsets))
+        else if (_stoppedOffsets is not { } last || !AreOffsetsEqual(last.Offsets, offsets))
         {
-            _resting = (offsets, context.Time.GetTimestamp());
+            _stoppedOffsets = (offsets, context.Time.GetTimestamp());
         }
 
         var (wanted, obstacle) = original.IsSink
-            ? await OfSinkAsync(context, original, offsets, cancellation)
-            : await OfSourceAsync(context, await original.ReadTopicsAsync(source, cancellation), offsets, cancellation);
+            ? await ChooseSinkOffsetsAsync(context, original, offsets, cancellation)
+            : await ChooseSourceOffsetsAsync(context, await original.ReadTopicsAsync(source, cancellation), offsets, cancellation);
         if (wanted is not null)
         {
-            var isFinal = original.IsStopped && AreSame(wanted, offsets);
+            var isFinal = original.IsStopped && AreOffsetsEqual(wanted, offsets);
             var safeOffsets = isFinal ? wanted : SlotOffsets.Guard(original, wanted);
-            await WriteAsync(original, own, safeOffsets, cancellation);
+            await WriteOffsetsAsync(original, own, safeOffsets, cancellation);
         }
 
         if (!original.IsStopped)
@@ -63,7 +63,7 @@ internal sealed class ConnectorOffsetCopy
             return obstacle;
         }
 
-        var unchangedFor = context.Time.GetElapsedTime(_resting!.Value.Since);
+        var unchangedFor = context.Time.GetElapsedTime(_stoppedOffsets!.Value.Since);
         return unchangedFor < QuietFactor * context.Settings.SwitchQuiet ? LastOffsets : null;
     }
 
@@ -76,10 +76,10 @@ internal sealed class ConnectorOffsetCopy
             return;
         }
 
-        var (wanted, _) = await OfSinkAsync(context, sink.Original, sink.Offsets, cancellation);
+        var (wanted, _) = await ChooseSinkOffsetsAsync(context, sink.Original, sink.Offsets, cancellation);
         if (wanted is not null)
         {
-            await WriteAsync(sink.Original, own, wanted, cancellation);
+            await WriteOffsetsAsync(sink.Original, own, wanted, cancellation);
         }
     }
 
@@ -91,11 +91,11 @@ internal sealed class ConnectorOffsetCopy
         _positions.Release(arrived);
     }
 
-    private static bool AreSame(Dictionary<string, string> first, Dictionary<string, string> second) => first.ToHashSet().SetEquals(second);
+    private static bool AreOffsetsEqual(Dictionary<string, string> first, Dictionary<string, string> second) => first.ToHashSet().SetEquals(second);
 
-    private static bool IsOurs(MirrorTopic topic) => topic.State is MirrorState.Switched or MirrorState.Returning;
+    private static bool IsWritableHere(MirrorTopic topic) => topic.State is MirrorState.Switched or MirrorState.Returning;
 
-    private async Task<(Dictionary<string, string>? Offsets, string? Obstacle)> OfSourceAsync(
+    private async Task<(Dictionary<string, string>? Offsets, string? Obstacle)> ChooseSourceOffsetsAsync(
         MirrorContext context, IReadOnlyList<string>? outputTopics, Dictionary<string, string> offsets, CancellationToken cancellation)
     {
         // A worker forgets a connector's topics when it is deleted, and keeps its offsets. Their records may then be in any topic.
@@ -110,7 +110,7 @@ internal sealed class ConnectorOffsetCopy
         }
 
         var mirrored = context.Topics.Select(topic => topic.Name).ToHashSet();
-        var following = context.Topics.Where(topic => !IsOurs(topic) && outputTopics?.Contains(topic.Name) != false).ToList();
+        var following = context.Topics.Where(topic => !IsWritableHere(topic) && outputTopics?.Contains(topic.Name) != false).ToList();
         var obstacles = new List<string>();
         if (backlog.Find(missing => !mirrored.Contains(missing.Partition.Topic)) is { } unmirrored)
         {
@@ -131,7 +131,7 @@ internal sealed class ConnectorOffsetCopy
         return (_positions.Released, obstacle);
     }
 
-    private static async Task<(Dictionary<string, string>? Offsets, string? Obstacle)> OfSinkAsync(
+    private static async Task<(Dictionary<string, string>? Offsets, string? Obstacle)> ChooseSinkOffsetsAsync(
         MirrorContext context, ListedConnector original, Dictionary<string, string> offsets, CancellationToken cancellation)
     {
         var topics = context.Topics.ToDictionary(topic => topic.Name);
@@ -173,7 +173,7 @@ internal sealed class ConnectorOffsetCopy
         }
     }
 
-    private static async Task WriteAsync(ListedConnector original, JsonService own, Dictionary<string, string> wanted, CancellationToken cancellation)
+    private static async Task WriteOffsetsAsync(ListedConnector original, JsonService own, Dictionary<string, string> wanted, CancellationToken cancellation)
     {
         var current = await original.ReadOffsetsAsync(own, cancellation);
         JsonArray changes =

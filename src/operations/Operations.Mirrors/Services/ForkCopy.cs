@@ -19,8 +19,8 @@ internal static class ForkCopy
         var notes = new List<MirrorNote>();
         foreach (var (topic, forks) in own.Values)
         {
-            await AddAsync(context.Own.Admin, topic, forks, source[topic], cancellation);
-            if (Lacks(source[topic], forks))
+            await AddForksAsync(context.Own.Admin, topic, forks, source[topic], cancellation);
+            if (IsMissingForks(source[topic], forks))
             {
                 notes.Add(new MirrorNote(
                     topic,
@@ -45,7 +45,7 @@ internal static class ForkCopy
         try
         {
             var source = (await context.Source.Admin.DescribeForksAsync([topic], cancellation))[topic];
-            await AddAsync(context.Source.Admin, topic, source, own, cancellation);
+            await AddForksAsync(context.Source.Admin, topic, source, own, cancellation);
         }
         catch (ClientException e) when (!e.IsRetriable)
         {
@@ -54,11 +54,11 @@ internal static class ForkCopy
         }
     }
 
-    private static bool Lacks(TopicForks forks, TopicForks other) => forks.Union(other).ToString() != forks.ToString();
+    private static bool IsMissingForks(TopicForks forks, TopicForks other) => forks.Union(other).ToString() != forks.ToString();
 
-    private static Task AddAsync(AdminClient admin, string topic, TopicForks forks, TopicForks added, CancellationToken cancellation)
+    private static Task AddForksAsync(AdminClient admin, string topic, TopicForks forks, TopicForks added, CancellationToken cancellation)
     {
-        if (!Lacks(forks, added))
+        if (!IsMissingForks(forks, added))
         {
             return Task.CompletedTask;
         }

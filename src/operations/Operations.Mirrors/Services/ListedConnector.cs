@@ -40,8 +40,8 @@ internal sealed record ListedConnector(string Name, bool IsSink, IReadOnlyDictio
         var offsets = response?["offsets"] as JsonArray ?? [];
         return offsets
             .Where(node => node?["offset"] is not null)
-            .GroupBy(node => Sorted(node!["partition"]))
-            .ToDictionary(group => group.Key, group => Sorted(group.Last()!["offset"]));
+            .GroupBy(node => ToSortedJson(node!["partition"]))
+            .ToDictionary(group => group.Key, group => ToSortedJson(group.Last()!["offset"]));
     }
 
     /// <summary>The topics that it has written or read; null if the worker does not track them.</summary>
@@ -59,7 +59,7 @@ internal sealed record ListedConnector(string Name, bool IsSink, IReadOnlyDictio
         }
     }
 
-    public static string Sorted(JsonNode? map)
+    public static string ToSortedJson(JsonNode? map)
     {
         if (map is not JsonObject members)
         {

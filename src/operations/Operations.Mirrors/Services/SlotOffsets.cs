@@ -29,6 +29,6 @@ internal static class SlotOffsets
     {
         var offset = JsonNode.Parse(json)!;
         offset[LeadsSlot] = true;
-        return ListedConnector.Sorted(offset);
+        return ListedConnector.ToSortedJson(offset);
     }
 }

@@ -14,7 +14,7 @@ internal static class ConsoleClusters
     /// <exception cref="StartupException">The trust store cannot be read.</exception>
     public static OtherCluster Of(ClusterFile file, ConsoleSettings settings, Func<ITransport, string, bool, MilenaClient> connect)
     {
-        var trusted = TrustedBy(file);
+        var trusted = LoadTrustedCertificates(file);
         var isReadOnly = settings.IsReadOnly || file.IsReadOnly;
         return new OtherCluster(file.Name, file.Security.Sasl is not null, login =>
         {
@@ -33,7 +33,7 @@ internal static class ConsoleClusters
     }
 
     /// <returns>Null for the certificates that the system trusts.</returns>
-    private static X509Certificate2Collection? TrustedBy(ClusterFile file)
+    private static X509Certificate2Collection? LoadTrustedCertificates(ClusterFile file)
     {
         try
         {

@@ -41,11 +41,11 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
         _server = await ConsoleServer.BindAsync(listen, Node.Logs, Node.Http.Security, others, sso);
         if (Node.Http.HasLogins)
         {
-            _server.Open(user => ClientsOf(user) with { User = user.Principal.Name });
+            _server.Open(user => CreateClients(user) with { User = user.Principal.Name });
             return;
         }
 
-        var clients = ClientsOf(NodeContext.RequesterOf(Name));
+        var clients = CreateClients(NodeContext.RequesterOf(Name));
         _client = clients.Client;
         _server.Open(clients);
     }
@@ -63,15 +63,15 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
         }
     }
 
-    private ClusterClients ClientsOf(Requester requester)
+    private ClusterClients CreateClients(Requester requester)
     {
         var (transport, address) = Node.Cluster.Reach(requester);
-        var registry = AddressOf(RegistryModule.Port, RemoteSettings.RegistryUrl);
-        var connect = AddressOf(ConnectModule.Port, RemoteSettings.ConnectUrl);
-        var sql = AddressOf(SqlModule.Port, RemoteSettings.SqlUrl);
+        var registry = FindServiceAddress(RegistryModule.Port, RemoteSettings.RegistryUrl);
+        var connect = FindServiceAddress(ConnectModule.Port, RemoteSettings.ConnectUrl);
+        var sql = FindServiceAddress(SqlModule.Port, RemoteSettings.SqlUrl);
         var clients = new ClusterClients(Connect(transport, address, settings.IsReadOnly), registry, connect, sql)
         {
-            Handler = HandlerFor(requester),
+            Handler = CreateHandler(requester),
             Masks = settings.Masks?.For(requester.Principal),
             Rules = Node.Cluster.Authorizer is { } authorizer ? (authorizer, requester) : null,
             IsReadOnly = settings.IsReadOnly,
@@ -87,9 +87,9 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
     }
 
     /// <summary>A service of this node comes before the one that its client settings name.</summary>
-    private Uri? AddressOf(ServicePort port, string remoteKey) => Node.EndpointOf(port.Key)?.Address ?? Node.Configuration.Remote?.UrlOf(remoteKey);
+    private Uri? FindServiceAddress(ServicePort port, string remoteKey) => Node.EndpointOf(port.Key)?.Address ?? Node.Configuration.Remote?.UrlOf(remoteKey);
 
-    private HttpMessageHandler? HandlerFor(Requester requester)
+    private HttpMessageHandler? CreateHandler(Requester requester)
     {
         var own = Node.Http.HandlerFor(requester);
         if (Node.Configuration.Remote is not { } remote)

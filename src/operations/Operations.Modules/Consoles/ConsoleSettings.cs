@@ -43,7 +43,7 @@ public sealed record ConsoleSettings(bool IsReadOnly, IReadOnlyList<ClusterFile>
 public sealed record ClusterFile(string Name, string Brokers, SecurityOptions Security, Uri? Registry, Uri? Connect, Uri? Sql, bool IsReadOnly)
 {
     /// <summary>The beginnings of settings that hold a login, whose rights all users of the console would share.</summary>
-    private static readonly string[] Logins =
+    private static readonly string[] CredentialPrefixes =
         ["sasl.jaas.config", "sasl.username", "sasl.password", "ssl.keystore.", "basic.auth.", "schema.registry.basic.auth.", "bearer.auth."];
 
     private static readonly KnownKeys Known = new([.. ClientKeys.All, "connect.url", "ksql.url", "read.only"]);
@@ -55,7 +55,7 @@ public sealed record ClusterFile(string Name, string Brokers, SecurityOptions Se
             var settings = new Dictionary<string, string>();
             foreach (var (key, value) in JavaProperties.Parse(TextFile.DecodeUnicode(File.ReadAllBytes(path), null, out _)))
             {
-                if (Logins.Any(prefix => key.StartsWith(prefix, StringComparison.Ordinal)))
+                if (CredentialPrefixes.Any(prefix => key.StartsWith(prefix, StringComparison.Ordinal)))
                 {
                     throw new FormatException(
                         $"All users of the console would share the credentials in {key}. Remove it: each user logs in by itself.");
@@ -65,7 +65,7 @@ public sealed record ClusterFile(string Name, string Brokers, SecurityOptions Se
             }
 
             warnings.AddRange(Known.Check(settings.Keys).Select(warning => $"{path}: {warning}"));
-            return Of(Path.GetFileNameWithoutExtension(path), settings);
+            return FromSettings(Path.GetFileNameWithoutExtension(path), settings);
         }
         catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException or StartupException)
         {
@@ -73,7 +73,7 @@ public sealed record ClusterFile(string Name, string Brokers, SecurityOptions Se
         }
     }
 
-    private static ClusterFile Of(string name, Dictionary<string, string> settings)
+    private static ClusterFile FromSettings(string name, Dictionary<string, string> settings)
     {
         if (!TopicNames.TryValidate(name, out _))
         {

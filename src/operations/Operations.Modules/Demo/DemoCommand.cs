@@ -43,7 +43,7 @@ internal sealed class DemoCommand(IReadOnlyList<NodeModule> modules) : ICommand
 
             var configuration = NodeConfiguration.Load(commandLine);
             RequireServices(configuration);
-            return await NodeRun.RunAsync(configuration, terminal, (served, cancellation) => FillAsync(served, terminal, cancellation));
+            return await NodeRun.RunAsync(configuration, terminal, (served, cancellation) => StartSampleDataAsync(served, terminal, cancellation));
         }
         catch (Exception e) when (e is HttpRequestException or SqlClientException or ClientException or TimeoutException or DemoException)
         {
@@ -56,7 +56,7 @@ internal sealed class DemoCommand(IReadOnlyList<NodeModule> modules) : ICommand
         }
     }
 
-    private static async Task<IAsyncDisposable?> FillAsync(NodeRun.Served served, Terminal terminal, CancellationToken cancellation)
+    private static async Task<IAsyncDisposable?> StartSampleDataAsync(NodeRun.Served served, Terminal terminal, CancellationToken cancellation)
     {
         var node = served.Node;
         if (served.IsFirst)
@@ -76,7 +76,7 @@ internal sealed class DemoCommand(IReadOnlyList<NodeModule> modules) : ICommand
             cancellation);
         if (served.IsFirst)
         {
-            await terminal.Output.WriteLineAsync(TourOf(world));
+            await terminal.Output.WriteLineAsync(FormatTour(world));
         }
 
         return world;
@@ -97,7 +97,7 @@ internal sealed class DemoCommand(IReadOnlyList<NodeModule> modules) : ICommand
         }
     }
 
-    private static string TourOf(DemoWorld world) => $"""
+    private static string FormatTour(DemoWorld world) => $"""
 
         What there is to see:
           flow            how everything is connected

@@ -30,11 +30,11 @@ internal static class DemoData
     /// <summary>The configuration of each source connector, by name.</summary>
     public static IReadOnlyDictionary<string, Dictionary<string, string>> Sources { get; } = new Dictionary<string, Dictionary<string, string>>
     {
-        ["widget-factory"] = Source(
+        ["widget-factory"] = CreateSourceConfig(
             "widgets", "widget_id", 80, Json, ("schema.string", Widgets), ("value.converter.schemas.enable", "false"),
             ("value.converter.decimal.format", "NUMERIC")),
-        ["shop"] = Source("orders", "customer", 150, Avro, ("schema.string", Orders)),
-        ["weather-station"] = Source("sensors", "sensorid", 200, Protobuf, ("quickstart", "sensors")),
+        ["shop"] = CreateSourceConfig("orders", "customer", 150, Avro, ("schema.string", Orders)),
+        ["weather-station"] = CreateSourceConfig("sensors", "sensorid", 200, Protobuf, ("quickstart", "sensors")),
     };
 
     /// <summary>The subjects whose schemas SQL takes its columns from.</summary>
@@ -59,7 +59,7 @@ internal static class DemoData
             + "FROM widgets w JOIN sensors_now s ON w.sensor_id = s.sensorid WHERE s.humidity > 60;",
     ];
 
-    private static Dictionary<string, string> Source(
+    private static Dictionary<string, string> CreateSourceConfig(
         string topic, string key, int pauseMs, string converter, params ReadOnlySpan<(string Name, string Value)> others)
     {
         var config = new Dictionary<string, string>

@@ -39,7 +39,7 @@ internal sealed class MirrorHost(MetadataStore metadata, ControllerClient contro
             return null;
         }
 
-        return cache.Mirrors.GetOrAdd(name, _ => Show(image, mirror));
+        return cache.Mirrors.GetOrAdd(name, _ => ToStoredMirror(image, mirror));
     }
 
     public async Task ChangeAsync(AlterMirrorRequest request, CancellationToken cancellation)
@@ -61,7 +61,7 @@ internal sealed class MirrorHost(MetadataStore metadata, ControllerClient contro
         }
     }
 
-    private static StoredMirror Show(MetadataImage image, MirrorImage mirror)
+    private static StoredMirror ToStoredMirror(MetadataImage image, MirrorImage mirror)
     {
         var topics = image.Mirrors.TopicsOf(mirror.Name).Select(topic => new MirrorTopic(
             topic.Name, topic.Id, topic.SourceTopicId, image.FindTopic(topic.Id)?.Partitions.Length ?? 0, topic.State, topic.Epoch, topic.Since,

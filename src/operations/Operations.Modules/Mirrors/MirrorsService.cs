@@ -36,7 +36,7 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker) : INo
     private readonly ConcurrentDictionary<string, MirrorLink> _links = new();
     private readonly ConcurrentDictionary<string, MirrorSupervisor> _supervisors = new();
     private readonly ChangeSignal _supervisorsChanged = new();
-    private MirrorsImage _known = MirrorsImage.Empty;
+    private MirrorsImage _lastImage = MirrorsImage.Empty;
     private Task? _running;
 
     public string Name => "mirrors";
@@ -75,7 +75,7 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker) : INo
         }
         catch (MirrorRejectedException e)
         {
-            return new MirrorSource("", [], Short(e.Message));
+            return new MirrorSource("", [], Truncate(e.Message));
         }
     }
 
@@ -104,7 +104,7 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker) : INo
         }
 
         await running;
-        await EndAsync(_ => true, allSupervisors: true);
+        await StopSupervisorsAndLinksAsync(_ => true, allSupervisors: true);
     }
 
     public async Task StopAsync()
@@ -125,38 +125,38 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker) : INo
         {
             Kind = round.Kind,
             AgeMs = (long?)round.Age?.TotalMilliseconds ?? -1,
-            Error = round.Error is null ? null : Short(round.Error),
+            Error = round.Error is null ? null : Truncate(round.Error),
             Notes = [.. notes.Select(ToRemark)],
         };
     }
 
     private static DescribeMirrorsResponse.Remark ToRemark(MirrorNote note) =>
-        new() { Subject = Short(note.Subject), Text = Short(note.Text), IsWarning = note.IsWarning };
+        new() { Subject = Truncate(note.Subject), Text = Truncate(note.Text), IsWarning = note.IsWarning };
 
-    private static string Short(string text) => text.Length > MaxTextLength ? text[..MaxTextLength] : text;
+    private static string Truncate(string text) => text.Length > MaxTextLength ? text[..MaxTextLength] : text;
 
     private void OnChange()
     {
         lock (_gate)
         {
             var mirrors = broker.Metadata.Current.Mirrors;
-            if (!ReferenceEquals(mirrors, _known))
+            if (!ReferenceEquals(mirrors, _lastImage))
             {
-                _known = mirrors;
+                _lastImage = mirrors;
                 _running ??= SupervisedLoop.Restarts((error, pause) => ModuleLog.MirrorsFailed(_logger, pause, error))
-                    .Start(RunAsync, _stopping.Token);
+                    .Start(ReconcileSupervisorsAsync, _stopping.Token);
                 _host.TrackChange();
             }
         }
     }
 
-    private async Task RunAsync()
+    private async Task ReconcileSupervisorsAsync()
     {
         while (true)
         {
             var changed = _host.Changed;
             var isLeader = broker.ReportsForCluster;
-            await EndAsync(link => link.FindContext() is null, allSupervisors: !isLeader);
+            await StopSupervisorsAndLinksAsync(link => link.FindContext() is null, allSupervisors: !isLeader);
             foreach (var mirror in broker.Metadata.Current.Mirrors.ByName.Keys.Select(_host.Find).OfType<StoredMirror>())
             {
                 var link = _links.GetOrAdd(
@@ -174,7 +174,7 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker) : INo
         }
     }
 
-    private async Task EndAsync(Func<MirrorLink, bool> shouldCloseLink, bool allSupervisors)
+    private async Task StopSupervisorsAndLinksAsync(Func<MirrorLink, bool> shouldCloseLink, bool allSupervisors)
     {
         foreach (var (name, link) in _links)
         {

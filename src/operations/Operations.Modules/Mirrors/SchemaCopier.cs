@@ -8,9 +8,9 @@ namespace Milena.Operations.Modules.Mirrors;
 internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
 {
     /// <summary>A round reads the whole registry, so the pause after it is this many times as long as the round.</summary>
-    private const int RestFactor = 10;
+    private const int PauseFactor = 10;
 
-    private static readonly TimeSpan ShortestRest = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MaxPause = TimeSpan.FromMinutes(1);
 
     /// <summary>The topics that were this cluster's in the last round. If one follows again, its last schemas still go back.</summary>
@@ -18,7 +18,7 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
 
     public string Kind => "schemas";
 
-    public TimeSpan Interval { get; private set; } = ShortestRest;
+    public TimeSpan Interval { get; private set; } = MinPause;
 
     public bool IsWanted(MirrorSettings settings) => settings.SchemasUrl is not null;
 
@@ -30,12 +30,12 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
         Func<string, bool>? isReturningSubject = null;
         if (returning.Count > 0)
         {
-            isReturningSubject = subject => TopicOf(subject, names) is not { } topic || returning.Contains(topic);
+            isReturningSubject = subject => FindTopicOfSubject(subject, names) is not { } topic || returning.Contains(topic);
         }
 
-        var notes = await registries.Of(context.Name).CopyAsync(FollowedIn(context), isReturningSubject, cancellation);
-        _switched = [.. context.Topics.Where(topic => !Follows(topic)).Select(topic => topic.Name)];
-        Interval = TimeSpan.FromTicks(Math.Clamp(RestFactor * context.Time.GetElapsedTime(began).Ticks, ShortestRest.Ticks, MaxPause.Ticks));
+        var notes = await registries.Of(context.Name).CopyAsync(CreateFollowedSubjectFilter(context), isReturningSubject, cancellation);
+        _switched = [.. context.Topics.Where(topic => !IsFollowing(topic)).Select(topic => topic.Name)];
+        Interval = TimeSpan.FromTicks(Math.Clamp(PauseFactor * context.Time.GetElapsedTime(began).Ticks, MinPause.Ticks, MaxPause.Ticks));
         var mirrorNotes = notes.Select(note => new MirrorNote(note.Subject, note.Text, note.IsConflict)).ToList();
         if (returning.Count > 0)
         {
@@ -48,32 +48,32 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
     public async Task FinishAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
     {
         var names = context.Topics.Select(topic => topic.Name).ToHashSet();
-        var notes = await registries.Of(context.Name).CopyAsync(FollowedIn(context), null, cancellation);
+        var notes = await registries.Of(context.Name).CopyAsync(CreateFollowedSubjectFilter(context), null, cancellation);
         if (notes.FirstOrDefault(note => note.IsConflict && AffectsCutover(note.Subject)) is { } conflict)
         {
             throw new MirrorRejectedException($"The subject {conflict.Subject} is in conflict with the source's. {conflict.Text}");
         }
 
         bool AffectsCutover(string subject) =>
-            TopicOf(subject, names) is not { } topic || topics.Any(mirrorTopic => mirrorTopic.Name == topic);
+            FindTopicOfSubject(subject, names) is not { } topic || topics.Any(mirrorTopic => mirrorTopic.Name == topic);
     }
 
     private bool IsReturning(MirrorTopic topic)
     {
-        var hasJustReturned = Follows(topic) && _switched.Contains(topic.Name);
+        var hasJustReturned = IsFollowing(topic) && _switched.Contains(topic.Name);
         return hasJustReturned || topic.State is MirrorState.Returning or MirrorState.HandingBack;
     }
 
-    private static bool Follows(MirrorTopic topic) => topic.State is MirrorState.Following or MirrorState.CatchingUp or MirrorState.Sealing;
+    private static bool IsFollowing(MirrorTopic topic) => topic.State is MirrorState.Following or MirrorState.CatchingUp or MirrorState.Sealing;
 
     /// <summary>A subject follows as long as its topic does. Any other follows until the last topic is switched.</summary>
-    private static Func<string, bool> FollowedIn(MirrorContext context)
+    private static Func<string, bool> CreateFollowedSubjectFilter(MirrorContext context)
     {
         var names = context.Topics.Select(topic => topic.Name).ToHashSet();
-        var following = context.Topics.Where(Follows).Select(topic => topic.Name).ToHashSet();
+        var following = context.Topics.Where(IsFollowing).Select(topic => topic.Name).ToHashSet();
         return subject =>
         {
-            if (TopicOf(subject, names) is { } topic && names.Contains(topic))
+            if (FindTopicOfSubject(subject, names) is { } topic && names.Contains(topic))
             {
                 return following.Contains(topic);
             }
@@ -83,7 +83,7 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
     }
 
     /// <summary>The topic in <c>TOPIC-key</c>, <c>TOPIC-value</c> and <c>TOPIC-RECORD</c>; null for a subject that any topic may use.</summary>
-    private static string? TopicOf(string subject, HashSet<string> mirrored)
+    private static string? FindTopicOfSubject(string subject, HashSet<string> mirrored)
     {
         var hasContext = subject.StartsWith(":.", StringComparison.Ordinal);
         var name = hasContext ? subject[(subject.IndexOf(':', 1) + 1)..] : subject;

@@ -10,15 +10,15 @@ namespace Milena.Operations.Modules.Mirrors;
 internal sealed class SourceRegistries(MetadataStore metadata, SchemasService schemas) : IRegistryMirrors
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, (MirrorSettings Settings, HttpClient Http, RegistryMirror Mirror)> _open = [];
-    private MirrorsImage _known = MirrorsImage.Empty;
+    private readonly Dictionary<string, (MirrorSettings Settings, HttpClient Http, RegistryMirror Mirror)> _registries = [];
+    private MirrorsImage _lastImage = MirrorsImage.Empty;
     private IReadOnlyList<RegistryMirror> _all = [];
 
     public IReadOnlyList<RegistryMirror> All()
     {
         lock (_gate)
         {
-            Follow();
+            SyncWithMetadata();
             return _all;
         }
     }
@@ -28,8 +28,8 @@ internal sealed class SourceRegistries(MetadataStore metadata, SchemasService sc
     {
         lock (_gate)
         {
-            Follow();
-            if (!_open.TryGetValue(mirror, out var open))
+            SyncWithMetadata();
+            if (!_registries.TryGetValue(mirror, out var open))
             {
                 throw new InvalidOperationException("The mirror copies no schemas.");
             }
@@ -42,33 +42,33 @@ internal sealed class SourceRegistries(MetadataStore metadata, SchemasService sc
     {
         lock (_gate)
         {
-            _open.Values.ToList().ForEach(open => open.Http.Dispose());
+            _registries.Values.ToList().ForEach(open => open.Http.Dispose());
         }
     }
 
-    private void Follow()
+    private void SyncWithMetadata()
     {
         var mirrors = metadata.Current.Mirrors;
-        if (ReferenceEquals(mirrors, _known))
+        if (ReferenceEquals(mirrors, _lastImage))
         {
             return;
         }
 
-        var outdated = _open.Where(pair => !pair.Value.Settings.Equals(mirrors.ByName.GetValueOrDefault(pair.Key)?.Settings)).ToList();
+        var outdated = _registries.Where(pair => !pair.Value.Settings.Equals(mirrors.ByName.GetValueOrDefault(pair.Key)?.Settings)).ToList();
         foreach (var (name, open) in outdated)
         {
-            _open.Remove(name);
+            _registries.Remove(name);
             open.Http.Dispose();
         }
 
-        foreach (var mirror in mirrors.ByName.Values.Where(mirror => mirror.Settings.SchemasUrl is not null && !_open.ContainsKey(mirror.Name)))
+        foreach (var mirror in mirrors.ByName.Values.Where(mirror => mirror.Settings.SchemasUrl is not null && !_registries.ContainsKey(mirror.Name)))
         {
             var local = schemas.Open();
             var http = SourceService.Open(mirror.Settings, mirror.Settings.SchemasUrl!);
-            _open[mirror.Name] = (mirror.Settings, http, new RegistryMirror(local, http));
+            _registries[mirror.Name] = (mirror.Settings, http, new RegistryMirror(local, http));
         }
 
-        _all = [.. _open.Values.Select(entry => entry.Mirror)];
-        _known = mirrors;
+        _all = [.. _registries.Values.Select(entry => entry.Mirror)];
+        _lastImage = mirrors;
     }
 }

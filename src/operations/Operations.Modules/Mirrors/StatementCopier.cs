@@ -29,7 +29,7 @@ internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settin
     {
         var topics = context.Topics.ToDictionary(
             topic => topic.Name, topic => new MirroredSqlTopic(topic.State is MirrorState.Switched or MirrorState.Returning));
-        var notes = (await Open(context).CopyAsync(topics, cancellation)).Select(note => new MirrorNote(note.Subject, note.Text, note.NeedsUser));
+        var notes = (await GetOrCreateMirror(context).CopyAsync(topics, cancellation)).Select(note => new MirrorNote(note.Subject, note.Text, note.NeedsUser));
         if (context.Topics.Any(topic => topic.State is MirrorState.Returning or MirrorState.HandingBack))
         {
             notes = notes.Append(new("way back", "Statements and positions of queries do not go back. Pause a query here before it runs there again."));
@@ -51,7 +51,7 @@ internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settin
             await FinishAloneAsync(context, topics, cancellation);
         }
 
-        if (await Open(context).FindWritersAsync([.. topics.Select(topic => topic.Name)], cancellation) is { Count: > 0 } queries)
+        if (await GetOrCreateMirror(context).FindWritersAsync([.. topics.Select(topic => topic.Name)], cancellation) is { Count: > 0 } queries)
         {
             throw new MirrorRejectedException(
                 $"Queries of the source write to these topics. Pause them there first: {string.Join(' ', queries.Select(id => $"PAUSE {id};"))}");
@@ -61,7 +61,7 @@ internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settin
         await CopyAsync(context, cancellation);
     }
 
-    private StatementMirror Open(MirrorContext context)
+    private StatementMirror GetOrCreateMirror(MirrorContext context)
     {
         _context = context;
         return _mirror ??= new StatementMirror(

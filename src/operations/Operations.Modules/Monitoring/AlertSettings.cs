@@ -21,7 +21,7 @@ public sealed record AlertSettings(Uri? Webhook, TimeSpan Interval, TimeSpan Hol
     /// <exception cref="StartupException">A value is invalid. The message omits the webhook's address, which is usually a secret.</exception>
     internal static AlertSettings Read(IReadOnlyDictionary<string, string> own)
     {
-        var webhook = own.GetValueOrDefault(WebhookKey) is { Length: > 0 } url ? UrlOf(url) : null;
+        var webhook = own.GetValueOrDefault(WebhookKey) is { Length: > 0 } url ? ParseWebhookUrl(url) : null;
         var interval = TimeSpan.FromMilliseconds(own.Number(IntervalMsKey, 30_000, min: 100, max: DayMs));
         var hold = TimeSpan.FromMilliseconds(own.Number(HoldMsKey, 60_000, min: 0, max: DayMs));
         return new AlertSettings(webhook, interval, hold, ReadLagLimits(own));
@@ -36,7 +36,7 @@ public sealed record AlertSettings(Uri? Webhook, TimeSpan Interval, TimeSpan Hol
         return new LagLimits(maxRecords, maxAge);
     }
 
-    private static Uri UrlOf(string text)
+    private static Uri ParseWebhookUrl(string text)
     {
         if (!Uri.TryCreate(text, UriKind.Absolute, out var url) || url is not { Scheme: "http" or "https", UserInfo: "" })
         {

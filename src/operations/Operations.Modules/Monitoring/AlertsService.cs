@@ -25,18 +25,18 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
 
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _stopping = new();
-    private readonly AlertTracker _cluster = new(settings.Hold, time);
-    private readonly AlertTracker _own = new(settings.Hold, time);
+    private readonly AlertTracker _clusterAlerts = new(settings.Hold, time);
+    private readonly AlertTracker _nodeAlerts = new(settings.Hold, time);
     private readonly AlertWebhook? _webhook =
         settings.Webhook is { } address ? new AlertWebhook(address, node.Cluster.ClusterId, node.Cluster.NodeId) : null;
     private Task _watching = Task.CompletedTask;
     private MilenaClient? _client;
-    private ClusterMonitor? _watch;
+    private ClusterMonitor? _monitor;
     private bool _isRunning;
     private bool _hasClient;
 
     /// <summary>True if the log already explains why the receiver did not accept the last alert.</summary>
-    private bool _isWaiting;
+    private bool _hasLoggedSendFailure;
 
     public string Name => "alerts";
 
@@ -46,18 +46,18 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
         get
         {
             var lacksLeader = quorum is not null && !quorum().HasLeaderContact;
-            _own.Enter(new Facts { QuorumLeader = lacksLeader ? -1 : null });
-            return _own.Present;
+            _nodeAlerts.Enter(new Facts { QuorumLeader = lacksLeader ? -1 : null });
+            return _nodeAlerts.Present;
         }
     }
 
     /// <summary>The alerts of the last check, the most severe first.</summary>
-    public IReadOnlyList<Alert> Present => [.. OfNode, .. _cluster.Present];
+    public IReadOnlyList<Alert> Present => [.. OfNode, .. _clusterAlerts.Present];
 
     /// <inheritdoc cref="ClusterMonitor.GetHealthAsync"/>
     public async Task<HealthReport> GetHealthAsync(TimeSpan timeout, CancellationToken cancellation)
     {
-        if (OpenMonitor() is not { } monitor)
+        if (GetOrCreateMonitor() is not { } monitor)
         {
             return new HealthReport(Present, IsCurrent: false);
         }
@@ -103,8 +103,8 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
         lock (_gate)
         {
             _isRunning = false;
-            monitor = _watch;
-            _watch = null;
+            monitor = _monitor;
+            _monitor = null;
         }
 
         if (monitor is not null)
@@ -138,7 +138,7 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
     }
 
     /// <returns>Null before the start and after the drain.</returns>
-    private ClusterMonitor? OpenMonitor()
+    private ClusterMonitor? GetOrCreateMonitor()
     {
         lock (_gate)
         {
@@ -147,8 +147,8 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
                 return null;
             }
 
-            _watch ??= new ClusterMonitor(ReadAsync, _cluster, settings.Interval, time);
-            return _watch;
+            _monitor ??= new ClusterMonitor(ReadFactsAsync, _clusterAlerts, settings.Interval, time);
+            return _monitor;
         }
     }
 
@@ -162,7 +162,7 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
     }
 
     /// <remarks>The first check creates the client, so a node that is never asked for its health does not load that code.</remarks>
-    private async Task<Facts> ReadAsync(CancellationToken cancellation)
+    private async Task<Facts> ReadFactsAsync(CancellationToken cancellation)
     {
         if (quorum is null)
         {
@@ -191,11 +191,11 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
     private async Task WatchAsync()
     {
         using var timer = new PeriodicTimer(settings.Interval, time);
-        for (var round = 0; OpenMonitor() is { } monitor; round++)
+        for (var round = 0; GetOrCreateMonitor() is { } monitor; round++)
         {
             // Reading the property updates this node's alerts.
             _ = OfNode;
-            await ReportAsync(_own, isSender: true, monitor.Slowdown);
+            await SendPendingAlertsAsync(_nodeAlerts, isSender: true, monitor.Slowdown);
             var isLeader = node.Cluster.ReportsForCluster;
             if (isLeader || round % monitor.Slowdown == 0)
             {
@@ -207,7 +207,7 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
                 }
             }
 
-            await ReportAsync(_cluster, isLeader && node.Cluster.ReportsForCluster, monitor.Slowdown);
+            await SendPendingAlertsAsync(_clusterAlerts, isLeader && node.Cluster.ReportsForCluster, monitor.Slowdown);
             await timer.WaitForNextTickAsync(_stopping.Token);
         }
 
@@ -215,7 +215,7 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
     }
 
     /// <summary>Sends the pending alerts. An alert that the receiver does not accept is retried after the next check, if it still applies.</summary>
-    private async Task ReportAsync(AlertTracker tracker, bool isSender, int slowdown)
+    private async Task SendPendingAlertsAsync(AlertTracker tracker, bool isSender, int slowdown)
     {
         if (!isSender)
         {
@@ -236,16 +236,16 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
             {
                 await _webhook!.SendAsync(alert, _stopping.Token);
                 tracker.MarkReported(alert);
-                _isWaiting = false;
+                _hasLoggedSendFailure = false;
             }
             catch (Exception e) when (e is HttpRequestException or OperationCanceledException && !_stopping.IsCancellationRequested)
             {
-                if (!_isWaiting)
+                if (!_hasLoggedSendFailure)
                 {
                     ModuleLog.AlertsWait(log, e.Message);
                 }
 
-                _isWaiting = true;
+                _hasLoggedSendFailure = true;
                 if (e is not HttpRequestException { StatusCode: not null and not HttpStatusCode.TooManyRequests })
                 {
                     // Stop for this round: the next alert would also time out or be rate-limited.

@@ -17,7 +17,7 @@ internal sealed class ClusterMetrics(MetadataStore metadata, Func<QuorumStatus> 
     /// <summary>The lag in seconds is computed only for this many groups with the greatest lag, because it requires reading records.</summary>
     private const int MaxWithTimes = 100;
 
-    private volatile Snapshot? _found;
+    private volatile Snapshot? _snapshot;
 
     private sealed record Snapshot(
         IReadOnlyDictionary<TopicPartition, long> Oldest,
@@ -25,30 +25,30 @@ internal sealed class ClusterMetrics(MetadataStore metadata, Func<QuorumStatus> 
         IReadOnlyList<GroupLag> Groups,
         IReadOnlyDictionary<string, int> Members);
 
-    private bool IsPublished => quorum().Role == QuorumRole.Leader;
+    private bool IsQuorumLeader => quorum().Role == QuorumRole.Leader;
 
     public async Task RefreshAsync(CancellationToken cancellation)
     {
-        if (!IsPublished || client() is not { } clusterClient)
+        if (!IsQuorumLeader || client() is not { } clusterClient)
         {
-            _found = null;
+            _snapshot = null;
             return;
         }
 
         try
         {
-            _found = await FindAsync(clusterClient, cancellation);
+            _snapshot = await ReadSnapshotAsync(clusterClient, cancellation);
         }
         catch (Exception e) when (e is ClientException or OperationCanceledException or ObjectDisposedException)
         {
             // A silent broker must not block other metrics. Drop the old values, so that a stale lag does not look current.
-            _found = null;
+            _snapshot = null;
         }
     }
 
     public void Write(MetricsText text)
     {
-        if (!IsPublished)
+        if (!IsQuorumLeader)
         {
             return;
         }
@@ -70,7 +70,7 @@ internal sealed class ClusterMetrics(MetadataStore metadata, Func<QuorumStatus> 
             "under_replicated_partition",
             "1 where a partition lacks an in-sync replica.",
             partition => partition.Isr.Length < partition.Replicas.Length ? 1 : 0);
-        if (_found is { } snapshot)
+        if (_snapshot is { } snapshot)
         {
             WriteOffsetGauge("oldest_offset", "The first offset of a partition.", snapshot.Oldest);
             WriteOffsetGauge("current_offset", "The offset after the last of a partition.", snapshot.Newest);
@@ -142,13 +142,13 @@ internal sealed class ClusterMetrics(MetadataStore metadata, Func<QuorumStatus> 
         }
     }
 
-    private async Task<Snapshot> FindAsync(MilenaClient clusterClient, CancellationToken cancellation)
+    private async Task<Snapshot> ReadSnapshotAsync(MilenaClient clusterClient, CancellationToken cancellation)
     {
         var partitions = metadata.Current.TopicsByName.Values
             .SelectMany(topic => topic.Partitions.Select((partition, number) => (Id: new TopicPartition(topic.Name, number), partition.Leader)))
             .Where(entry => entry.Leader != PartitionRegistration.NoLeader).Take(MetricsPage.MaxPartitions).Select(entry => entry.Id).ToList();
-        var oldest = OffsetsAsync(clusterClient, partitions, OffsetSpec.Earliest, cancellation);
-        var newest = OffsetsAsync(clusterClient, partitions, OffsetSpec.Latest, cancellation);
+        var oldest = ListOffsetsAsync(clusterClient, partitions, OffsetSpec.Earliest, cancellation);
+        var newest = ListOffsetsAsync(clusterClient, partitions, OffsetSpec.Latest, cancellation);
         var groups = await clusterClient.Admin.ListGroupsAsync(cancellation: cancellation);
         var lags = await clusterClient.LagOfGroupsAsync([.. groups.Select(group => group.Id)], cancellation: cancellation);
         var laggingGroups = lags.Values.Where(lag => lag.Records > 0)
@@ -165,7 +165,7 @@ internal sealed class ClusterMetrics(MetadataStore metadata, Func<QuorumStatus> 
         int CountMembers(GroupListing group) => described.Values.GetValueOrDefault(group.Id)?.Members.Count ?? 0;
     }
 
-    private static async Task<IReadOnlyDictionary<TopicPartition, long>> OffsetsAsync(
+    private static async Task<IReadOnlyDictionary<TopicPartition, long>> ListOffsetsAsync(
         MilenaClient clusterClient, IReadOnlyCollection<TopicPartition> partitions, OffsetSpec spec, CancellationToken cancellation)
     {
         var found = await clusterClient.Admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => spec), cancellation: cancellation);

@@ -25,7 +25,7 @@ internal sealed class NodeReporter(
         NodeReports.Connectors => await WriteConnectorsAsync(),
         NodeReports.Queries => await WriteQueriesAsync(),
         NodeReports.Usage => NodeReport.Write(usage.ReadHistory()),
-        NodeReports.Schedules => NodeReport.Write((scheduler?.ReadStatus() ?? []).Select(FactsOf)),
+        NodeReports.Schedules => NodeReport.Write((scheduler?.ReadStatus() ?? []).Select(ToScheduleFacts)),
         _ => NodeReport.Write(CreateNodeReport()),
     };
 
@@ -33,14 +33,14 @@ internal sealed class NodeReporter(
     {
         var connectors = await work.Reader.ConnectorsAsync(CancellationToken.None);
         var facts = connectors.Select(ConnectorFacts.Of);
-        return NodeReport.Write(facts.Select(connector => connector with { Condition = Reported(connector.Condition) }));
+        return NodeReport.Write(facts.Select(connector => connector with { Condition = ToCompatibleCondition(connector.Condition) }));
     }
 
     private async Task<string> WriteQueriesAsync()
     {
         var queries = await work.Reader.QueriesAsync(CancellationToken.None);
         var facts = queries.Select(QueryFacts.Of);
-        return NodeReport.Write(facts.Select(query => query with { Condition = Reported(query.Condition) }));
+        return NodeReport.Write(facts.Select(query => query with { Condition = ToCompatibleCondition(query.Condition) }));
     }
 
     private NodeReport CreateNodeReport()
@@ -51,7 +51,7 @@ internal sealed class NodeReporter(
             FullDirectories = [.. replicas.FindFullDirectories()],
             Damage = [.. replicas.Repairs.Damage.Take(MaxDamageReported).Select(damage => new DamageFacts(
                 damage.Partition.ToString(), damage.Range.From, damage.Range.To, damage.Range.Reason, damage.IsLost, damage.HasOtherReplicas))],
-            StalledSchedules = [.. (scheduler?.ReadUnpausedStatus() ?? []).Where(status => status.Stall > TimeSpan.Zero).Select(FactsOf)],
+            StalledSchedules = [.. (scheduler?.ReadUnpausedStatus() ?? []).Where(status => status.Stall > TimeSpan.Zero).Select(ToScheduleFacts)],
             QuorumLeader = quorum() is { HasLeaderContact: true, LeaderId: { } leader } ? leader : -1,
             HasConnectors = work.Reader.HasConnect,
             HasQueries = work.Reader.HasSql,
@@ -60,12 +60,12 @@ internal sealed class NodeReporter(
         };
     }
 
-    private static ScheduleFacts FactsOf(ScheduleStatus status) =>
+    private static ScheduleFacts ToScheduleFacts(ScheduleStatus status) =>
         new(status.Partition.Topic, status.Partition.Partition, status.Pending, status.Overdue, status.Lateness, status.Problem)
         {
             Stall = status.Stall,
         };
 
     /// <summary>Earlier versions cannot read <see cref="Condition.Unknown"/>. Reports only raise alerts, and its cause has its own.</summary>
-    private static Condition Reported(Condition condition) => condition == Condition.Unknown ? Condition.Running : condition;
+    private static Condition ToCompatibleCondition(Condition condition) => condition == Condition.Unknown ? Condition.Running : condition;
 }

@@ -14,13 +14,13 @@ internal sealed class UsageRecorder(TopicTraffic traffic, ILogger log) : INodeSe
 {
     private readonly long _startedAt = Stopwatch.GetTimestamp();
     private readonly CancellationTokenSource _stopping = new();
-    private volatile UsageHistory _history = new(Environment.ProcessorCount, [Sample(traffic, TimeSpan.Zero)]);
+    private volatile UsageHistory _history = new(Environment.ProcessorCount, [TakeSample(traffic, TimeSpan.Zero)]);
     private Task _recording = Task.CompletedTask;
 
     public string Name => "usage";
 
     /// <summary>The history up to this moment.</summary>
-    public UsageHistory ReadHistory() => _history.Add(Sample(traffic, Stopwatch.GetElapsedTime(_startedAt)));
+    public UsageHistory ReadHistory() => _history.Add(TakeSample(traffic, Stopwatch.GetElapsedTime(_startedAt)));
 
     public ProcessFacts ReadProcess()
     {
@@ -42,7 +42,7 @@ internal sealed class UsageRecorder(TopicTraffic traffic, ILogger log) : INodeSe
         _stopping.Dispose();
     }
 
-    private static UsageSample Sample(TopicTraffic traffic, TimeSpan uptime) => new(
+    private static UsageSample TakeSample(TopicTraffic traffic, TimeSpan uptime) => new(
         (long)uptime.TotalMilliseconds,
         traffic.RecordsIn.Value,
         traffic.BytesIn.Value,

@@ -139,7 +139,7 @@ public static class AccessAdministration
                 .. ids.Select(id => (Id: id, Settings: described.Values.GetValueOrDefault(ConfigResource.Broker(id))))
                     // Apache Kafka hides the values of these settings, as of all that its brokers do not define themselves.
                     .Where(broker => broker.Settings?.Values.Any(setting => setting.IsSensitive) == false)
-                    .Select(broker => (broker.Id, PolicyOf(broker.Settings!)))
+                    .Select(broker => (broker.Id, ParsePolicy(broker.Settings!)))
             ];
         }
 
@@ -219,7 +219,7 @@ public static class AccessAdministration
         ];
     }
 
-    private static AccessPolicy PolicyOf(IReadOnlyDictionary<string, ConfigEntry> settings) => new(
+    private static AccessPolicy ParsePolicy(IReadOnlyDictionary<string, ConfigEntry> settings) => new(
         AccessPolicy.SuperUsersIn(settings.GetValueOrDefault(AccessPolicy.SuperUsersSetting)?.Value ?? ""),
         settings.GetValueOrDefault(AccessPolicy.AllowWithoutRuleSetting)?.Value == "true",
         settings.GetValueOrDefault(AccessPolicy.AuditTopicSetting)?.Value is { Length: > 0 } topic ? topic : null);

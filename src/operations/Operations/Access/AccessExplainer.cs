@@ -9,7 +9,7 @@ namespace Milena.Operations.Access;
 /// <summary>Serves an <see cref="AccessQuery"/> by running the brokers' authorizer on the cluster's rules and settings.</summary>
 public sealed class AccessExplainer
 {
-    private static readonly AccessPolicy RulesAlone = new([], AllowWithoutRule: false, AuditTopic: null);
+    private static readonly AccessPolicy AclsOnlyPolicy = new([], AllowWithoutRule: false, AuditTopic: null);
 
     private readonly AccessQuery _query;
     private readonly IReadOnlyList<AclRule> _rules;
@@ -22,7 +22,7 @@ public sealed class AccessExplainer
         _query = query;
         _rules = rules;
         _policy = policy;
-        _client = new Requester(PrincipalOf(query), query.Host ?? "");
+        _client = new Requester(ParsePrincipal(query), query.Host ?? "");
     }
 
     /// <summary>Whether the broker has a directory, and cannot tell the user's groups from it.</summary>
@@ -51,18 +51,18 @@ public sealed class AccessExplainer
                 throw new FormatException($"'{host}' is no IP address. Brokers know a client by its address, such as 10.0.0.7, not by a name.");
             }
 
-            query = query with { Host = SpellingOf(IPAddress.Parse(host)) };
+            query = query with { Host = NormalizeAddress(IPAddress.Parse(host)) };
         }
 
         if (await admin.FindRulesAsync([new()], cancellation).ConfigureAwait(false) is not { } rules)
         {
-            return new(true, SummaryOf(query, true), [], [], ["The cluster has no authorizer, so every client may do everything."]);
+            return new(true, FormatSummary(query, true), [], [], ["The cluster has no authorizer, so every client may do everything."]);
         }
 
-        var policies = await PoliciesForAsync(admin, PrincipalOf(query), cancellation).ConfigureAwait(false);
-        var firstPolicy = policies.Count > 0 ? policies[0].Policy : RulesAlone;
+        var policies = await ReadPoliciesAsync(admin, ParsePrincipal(query), cancellation).ConfigureAwait(false);
+        var firstPolicy = policies.Count > 0 ? policies[0].Policy : AclsOnlyPolicy;
         var explainer = new AccessExplainer(query, rules, firstPolicy);
-        var result = explainer.Respond();
+        var result = explainer.ExplainAccess();
         var notes = result.Notes.ToList();
         foreach (var (broker, policy) in policies.Skip(1))
         {
@@ -94,10 +94,10 @@ public sealed class AccessExplainer
         return result with { Notes = notes };
     }
 
-    private static Principal PrincipalOf(AccessQuery query) => Principal.Parse(AccessGrant.PrincipalOf(query.User)).In(query.MemberOf);
+    private static Principal ParsePrincipal(AccessQuery query) => Principal.Parse(AccessGrant.PrincipalOf(query.User)).In(query.MemberOf);
 
     /// <summary>The policy of each broker, with what its directory says of the user.</summary>
-    private static async Task<IReadOnlyList<(int Broker, AccessPolicy Policy)>> PoliciesForAsync(
+    private static async Task<IReadOnlyList<(int Broker, AccessPolicy Policy)>> ReadPoliciesAsync(
         AdminClient admin, Principal user, CancellationToken cancellation)
     {
         var policies = await admin.ListPoliciesAsync(cancellation).ConfigureAwait(false);
@@ -121,9 +121,9 @@ public sealed class AccessExplainer
 
     private static bool IsForGroup(string principal) => Principal.Parse(principal).Type == Principal.GroupType;
 
-    private static string SpellingOf(IPAddress address) => (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).ToString();
+    private static string NormalizeAddress(IPAddress address) => (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).ToString();
 
-    private static string SummaryOf(AccessQuery query, bool isAllowed)
+    private static string FormatSummary(AccessQuery query, bool isAllowed)
     {
         var host = query.Host is null ? "" : $" at {query.Host}";
         var negation = isAllowed ? "" : " not";
@@ -143,62 +143,62 @@ public sealed class AccessExplainer
     }
 
     // The enumerations of the client and of the broker both have Kafka's numbers.
-    private static AccessRule ToBroker(AclRule rule) => new(
+    private static AccessRule ToBrokerRule(AclRule rule) => new(
         (ResourceType)rule.ResourceType, rule.ResourceName, (RulePattern)rule.Pattern, rule.Principal, rule.Host, (Operation)rule.Operation,
         (RulePermission)rule.Permission);
 
-    private static AclRule ToClient(AccessRule rule) => new(
+    private static AclRule ToClientRule(AccessRule rule) => new(
         (AclResourceType)rule.ResourceType, rule.ResourceName, rule.Principal, (AclOperation)rule.Operation, (AclPermission)rule.Permission,
         (AclPattern)rule.Pattern, rule.Host);
 
-    private static Resource ResourceOf(AclRule need) => new((ResourceType)need.ResourceType, need.ResourceName);
+    private static Resource ToResource(AclRule need) => new((ResourceType)need.ResourceType, need.ResourceName);
 
-    private static RuleFilter InForceFor(AclRule need) =>
+    private static RuleFilter CreateMatchFilter(AclRule need) =>
         new((sbyte)need.ResourceType, need.ResourceName, (sbyte)AclPattern.Match, null, null, 1, 1);
 
-    private static string Listed(IEnumerable<AccessRule> rules) => string.Join("; ", rules.Select(rule => RuleText.Of(ToClient(rule))));
+    private static string FormatRules(IEnumerable<AccessRule> rules) => string.Join("; ", rules.Select(rule => RuleText.Of(ToClientRule(rule))));
 
-    private AccessResult Respond()
+    private AccessResult ExplainAccess()
     {
         var decisions = Decisions.ToList();
         var isAllowed = decisions.TrueForAll(decision => decision.Decision.IsAllowed);
 
         // If ACLs name groups and the directory is unreachable, the directory needs the fix, not the ACLs.
         var needsDirectory = IsDirectoryUnreachable && _rules.Any(rule => IsForGroup(rule.Principal));
-        var fixes = needsDirectory ? [] : FixesOf(decisions);
+        var fixes = needsDirectory ? [] : SuggestFixes(decisions);
         var checks = decisions.Select(decision => new AccessCheck(
             $"{AccessGrant.WordOf(decision.Need.Operation)} on {RuleText.ResourceOf(decision.Need)}",
             decision.Decision.IsAllowed,
-            ReasonOf(decision.Need, decision.Decision)));
-        return new AccessResult(isAllowed, SummaryOf(_query, isAllowed), [.. checks], fixes, [.. NotesOn(isAllowed, fixes)]);
+            DescribeDecision(decision.Need, decision.Decision)));
+        return new AccessResult(isAllowed, FormatSummary(_query, isAllowed), [.. checks], fixes, [.. CreateNotes(isAllowed, fixes)]);
     }
 
     private AccessDecision Decide(AclRule need, IEnumerable<AclRule> rules)
     {
-        var inForce = InForceFor(need);
+        var inForce = CreateMatchFilter(need);
         return _policy.Explain(
-            [.. rules.Select(ToBroker).Where(rule => inForce.Takes(rule) || rule.ResourceType == ResourceType.Cluster)],
+            [.. rules.Select(ToBrokerRule).Where(rule => inForce.Takes(rule) || rule.ResourceType == ResourceType.Cluster)],
             _client,
             (Operation)need.Operation,
-            ResourceOf(need));
+            ToResource(need));
     }
 
-    private string ReasonOf(AclRule need, AccessDecision decision) => decision switch
+    private string DescribeDecision(AclRule need, AccessDecision decision) => decision switch
     {
         { Ground: AccessReason.SuperUser } =>
             $"{Memberships.Prepend(need.Principal).First(_policy.SuperUsers.Contains)} is one of {AccessPolicy.SuperUsersSetting}, "
             + "which may do everything.",
         { Ground: AccessReason.Service } => "The service has this permission without an ACL.",
         { Ground: AccessReason.AuditTopic } => "This is the audit topic. Only brokers may write to it, whatever ACLs for topics allow.",
-        { Ground: AccessReason.Rule, IsAllowed: true } => $"An ACL allows it: {Listed(decision.Rules)}.",
-        { Ground: AccessReason.Rule } => $"An ACL denies it, whatever others allow: {Listed(decision.Rules)}.",
+        { Ground: AccessReason.Rule, IsAllowed: true } => $"An ACL allows it: {FormatRules(decision.Rules)}.",
+        { Ground: AccessReason.Rule } => $"An ACL denies it, whatever others allow: {FormatRules(decision.Rules)}.",
         { IsAllowed: true } => $"No ACL is for this {RuleText.WordOf(need.ResourceType)}, and {AccessPolicy.AllowWithoutRuleSetting} is true.",
-        _ when Decide(need, [.. _rules, need]) is { Ground: AccessReason.AuditTopic } anyway => ReasonOf(need, anyway),
-        _ => string.Join(' ', NearMissesOf(need).Prepend("No ACL allows it.")),
+        _ when Decide(need, [.. _rules, need]) is { Ground: AccessReason.AuditTopic } anyway => DescribeDecision(need, anyway),
+        _ => string.Join(' ', DescribeNearMisses(need).Prepend("No ACL allows it.")),
     };
 
     /// <summary>Rules that would allow it if they were read as their authors most likely meant them.</summary>
-    private IEnumerable<string> NearMissesOf(AclRule need)
+    private IEnumerable<string> DescribeNearMisses(AclRule need)
     {
         foreach (var rule in _rules.Where(rule => rule.Permission == AclPermission.Allow && rule.ResourceType == need.ResourceType))
         {
@@ -223,16 +223,16 @@ public sealed class AccessExplainer
                 mistake = "its * is no wildcard.";
             }
 
-            if (mistake is not null && _policy.Applies(ToBroker(corrected), _client, (Operation)need.Operation, ResourceOf(need)))
+            if (mistake is not null && _policy.Applies(ToBrokerRule(corrected), _client, (Operation)need.Operation, ToResource(need)))
             {
                 yield return $"The ACL \"{RuleText.Of(rule)}\" does not apply: {mistake}";
             }
         }
     }
 
-    private List<AccessFix> FixesOf(List<(AclRule Need, AccessDecision Decision)> decisions)
+    private List<AccessFix> SuggestFixes(List<(AclRule Need, AccessDecision Decision)> decisions)
     {
-        var denying = decisions.Where(decision => !decision.Decision.IsAllowed).SelectMany(decision => decision.Decision.Rules).Select(ToClient)
+        var denying = decisions.Where(decision => !decision.Decision.IsAllowed).SelectMany(decision => decision.Decision.Rules).Select(ToClientRule)
             .Distinct().ToList();
         // A client may still lack a rule that allows, once the rules that deny are gone.
         var remainingRules = _rules.Except(denying).ToList();
@@ -262,14 +262,14 @@ public sealed class AccessExplainer
         return new AccessExplainer(query, _rules, _policy).IsAllowed;
     }
 
-    private IEnumerable<string> NotesOn(bool isAllowed, List<AccessFix> fixes)
+    private IEnumerable<string> CreateNotes(bool isAllowed, List<AccessFix> fixes)
     {
         foreach (var rule in fixes.Where(fix => fix.Deletes).Select(fix => fix.Rule).Where(IsBroadRule))
         {
             yield return $"The ACL \"{RuleText.Of(rule)}\" holds for more than this request. Deleting it lifts all that it denies.";
         }
 
-        foreach (var note in NotesOnGroups(isAllowed))
+        foreach (var note in CreateGroupNotes(isAllowed))
         {
             yield return note;
         }
@@ -296,7 +296,7 @@ public sealed class AccessExplainer
         }
     }
 
-    private IEnumerable<string> NotesOnGroups(bool isAllowed)
+    private IEnumerable<string> CreateGroupNotes(bool isAllowed)
     {
         if (IsDirectoryUnreachable)
         {
@@ -310,7 +310,7 @@ public sealed class AccessExplainer
         }
 
         // A token is seen only by the broker that its client shows it to.
-        var others = _rules.Where(rule => _query.Needs.Any(need => InForceFor(need).Takes(ToBroker(rule)))).Select(rule => rule.Principal)
+        var others = _rules.Where(rule => _query.Needs.Any(need => CreateMatchFilter(need).Takes(ToBrokerRule(rule)))).Select(rule => rule.Principal)
             .Union(_policy.SuperUsers)
             .Where(IsForGroup)
             .Where(group => IsAllowedAsMember(group) != isAllowed)

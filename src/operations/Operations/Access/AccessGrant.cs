@@ -24,12 +24,12 @@ public sealed record AccessScope
 
     /// <summary>Each resource with its pattern type. The wildcard <c>*</c> is always literal, never a prefix.</summary>
     public IEnumerable<(AclResourceType Type, string Name, AclPattern Pattern)> Resources =>
-        Named(AclResourceType.Topic, Topics)
-            .Concat(Named(AclResourceType.Group, Groups))
-            .Concat(Named(AclResourceType.TransactionalId, TransactionalIds))
+        ToResources(AclResourceType.Topic, Topics)
+            .Concat(ToResources(AclResourceType.Group, Groups))
+            .Concat(ToResources(AclResourceType.TransactionalId, TransactionalIds))
             .Concat(IncludesCluster ? new[] { (AclResourceType.Cluster, Cluster, AclPattern.Literal) } : []);
 
-    private IEnumerable<(AclResourceType Type, string Name, AclPattern Pattern)> Named(AclResourceType type, IEnumerable<string> names) =>
+    private IEnumerable<(AclResourceType Type, string Name, AclPattern Pattern)> ToResources(AclResourceType type, IEnumerable<string> names) =>
         names.Select(name => (type, name, ArePrefixes && name != "*" ? AclPattern.Prefixed : AclPattern.Literal));
 }
 
@@ -86,7 +86,7 @@ public static class AccessGrant
             foreach (var (type, name, pattern) in scope.Resources)
             {
                 rules.AddRange(
-                    OperationsOf(word, type).Select(operation => new AclRule(type, name, PrincipalOf(user), operation, permission, pattern, host)));
+                    ExpandOperations(word, type).Select(operation => new AclRule(type, name, PrincipalOf(user), operation, permission, pattern, host)));
             }
 
             if (rules.Count == countBefore)
@@ -99,7 +99,7 @@ public static class AccessGrant
         return [.. rules.Distinct()];
     }
 
-    private static IEnumerable<AclOperation> OperationsOf(string word, AclResourceType type) => (word, type) switch
+    private static IEnumerable<AclOperation> ExpandOperations(string word, AclResourceType type) => (word, type) switch
     {
         (Produce, AclResourceType.Topic) => [AclOperation.Write, AclOperation.Create],
         (Produce, AclResourceType.TransactionalId) => [AclOperation.Write],

@@ -14,8 +14,8 @@ public sealed record Role(string Name, string Summary, bool IsForCluster, IReadO
     /// <summary>The wider roles first.</summary>
     public static IReadOnlyList<Role> Predefined { get; } =
     [
-        Of("SystemAdmin", "do everything", isForCluster: true, topic: [All], group: [All], transaction: [All], cluster: [All]),
-        Of(
+        DefineRole("SystemAdmin", "do everything", isForCluster: true, topic: [All], group: [All], transaction: [All], cluster: [All]),
+        DefineRole(
             "ClusterAdmin",
             "manage topics, groups, brokers, users and ACLs",
             isForCluster: true,
@@ -23,7 +23,7 @@ public sealed record Role(string Name, string Summary, bool IsForCluster, IReadO
             group: [Delete, AlterConfigs],
             transaction: [Describe],
             cluster: [Create, Alter, AlterConfigs]),
-        Of(
+        DefineRole(
             "Operator",
             "see everything but records, and change nothing",
             isForCluster: true,
@@ -31,8 +31,8 @@ public sealed record Role(string Name, string Summary, bool IsForCluster, IReadO
             group: [Describe, DescribeConfigs],
             transaction: [Describe],
             cluster: [Describe, DescribeConfigs]),
-        Of("ResourceOwner", "do everything with its resources", isForCluster: false, topic: [All], group: [All], transaction: [All], cluster: []),
-        Of(
+        DefineRole("ResourceOwner", "do everything with its resources", isForCluster: false, topic: [All], group: [All], transaction: [All], cluster: []),
+        DefineRole(
             "DeveloperManage",
             "create and delete, without reading or writing",
             isForCluster: false,
@@ -40,8 +40,8 @@ public sealed record Role(string Name, string Summary, bool IsForCluster, IReadO
             group: [Delete],
             transaction: [Describe],
             cluster: [Create, DescribeConfigs]),
-        Of("DeveloperWrite", "produce", isForCluster: false, topic: [Write], group: [], transaction: [Write], cluster: [IdempotentWrite]),
-        Of("DeveloperRead", "consume", isForCluster: false, topic: [Read], group: [Read], transaction: [Describe], cluster: []),
+        DefineRole("DeveloperWrite", "produce", isForCluster: false, topic: [Write], group: [], transaction: [Write], cluster: [IdempotentWrite]),
+        DefineRole("DeveloperRead", "consume", isForCluster: false, topic: [Read], group: [Read], transaction: [Describe], cluster: []),
     ];
 
     /// <exception cref="FormatException">There is no such role.</exception>
@@ -76,7 +76,7 @@ public sealed record Role(string Name, string Summary, bool IsForCluster, IReadO
     internal IEnumerable<AclRule> RulesOn(AclRule example) =>
         (Rights.GetValueOrDefault(example.ResourceType) ?? []).Select(operation => example with { Operation = operation });
 
-    private static Role Of(
+    private static Role DefineRole(
         string name, string summary, bool isForCluster,
         AclOperation[] topic, AclOperation[] group, AclOperation[] transaction, AclOperation[] cluster)
     {

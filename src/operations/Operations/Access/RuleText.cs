@@ -33,13 +33,13 @@ public static class RuleText
 
     /// <summary>The command that adds a rule.</summary>
     public static string CommandToAdd(AclRule rule) =>
-        $"milena acl {WordOf(rule.Permission)} {Quote(UserOf(rule.Principal))} {AccessGrant.WordOf(rule.Operation)} {OptionsOf(rule)}"
-        + (rule.Host == "*" ? "" : $" --host {Quote(rule.Host)}");
+        $"milena acl {WordOf(rule.Permission)} {QuoteForShell(UserOf(rule.Principal))} {AccessGrant.WordOf(rule.Operation)} {FormatResourceOptions(rule)}"
+        + (rule.Host == "*" ? "" : $" --host {QuoteForShell(rule.Host)}");
 
     /// <summary>The command that deletes this rule and no other.</summary>
     public static string CommandToDelete(AclRule rule) =>
-        $"milena acl delete --user {Quote(UserOf(rule.Principal))} {OptionsOf(rule)}{(rule.Pattern == AclPattern.Literal ? " --literal" : "")} "
-        + $"--only {WordOf(rule.Permission)} --operation {AccessGrant.WordOf(rule.Operation)} --host {Quote(rule.Host)}";
+        $"milena acl delete --user {QuoteForShell(UserOf(rule.Principal))} {FormatResourceOptions(rule)}{(rule.Pattern == AclPattern.Literal ? " --literal" : "")} "
+        + $"--only {WordOf(rule.Permission)} --operation {AccessGrant.WordOf(rule.Operation)} --host {QuoteForShell(rule.Host)}";
 
     /// <summary>A principal as users type it: without <c>User:</c>, where <see cref="AccessGrant.PrincipalOf"/> adds that again.</summary>
     public static string UserOf(string principal) => principal.Split(':') is ["User", var name] ? name : principal;
@@ -108,7 +108,7 @@ public static class RuleText
         return correctType is null ? null : correctType + principal[type.Length..];
     }
 
-    private static string OptionsOf(AclRule rule)
+    private static string FormatResourceOptions(AclRule rule)
     {
         if (rule.ResourceType == AclResourceType.Cluster)
         {
@@ -116,11 +116,11 @@ public static class RuleText
         }
 
         var patternOption = rule.Pattern == AclPattern.Prefixed ? " --prefixed" : "";
-        return $"--{WordOf(rule.ResourceType).Replace(' ', '-')} {Quote(rule.ResourceName)}{patternOption}";
+        return $"--{WordOf(rule.ResourceType).Replace(' ', '-')} {QuoteForShell(rule.ResourceName)}{patternOption}";
     }
 
     /// <summary>One word for a POSIX shell.</summary>
-    private static string Quote(string word)
+    private static string QuoteForShell(string word)
     {
         if (word.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-' or ':'))
         {

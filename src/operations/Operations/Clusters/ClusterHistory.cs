@@ -16,20 +16,20 @@ public sealed class ClusterHistory : IAsyncDisposable
     private const int MaxTotals = 2000;
 
     /// <summary>Rates over a shorter interval depend too much on the moment of the survey.</summary>
-    private static readonly TimeSpan ShortestRate = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MinRateInterval = TimeSpan.FromSeconds(10);
 
     /// <summary>The two clocks are not read at the same moment, so a smaller difference means nothing.</summary>
     private static readonly TimeSpan MinClockStep = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan MinCost = TimeSpan.FromMilliseconds(50);
 
-    private readonly Func<ClusterSnapshot?, CancellationToken, Task<ClusterSnapshot>> _check;
+    private readonly Func<ClusterSnapshot?, CancellationToken, Task<ClusterSnapshot>> _takeSurvey;
     private readonly TimeProvider _time;
     private readonly MonotonicClock _clock;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly SemaphoreSlim _looking = new(1, 1);
+    private readonly SemaphoreSlim _surveyLock = new(1, 1);
     private readonly Queue<Total> _totals = new();
-    private readonly Task _repeating = Task.CompletedTask;
+    private readonly Task _surveyLoop = Task.CompletedTask;
     private (ClusterSnapshot Older, ClusterSnapshot Newer)? _baseline;
     private TimeSpan _cost = MinCost;
     private long _surveyedAt;
@@ -41,13 +41,13 @@ public sealed class ClusterHistory : IAsyncDisposable
         : this(new ClusterScanner(admin, new HealthReader(admin), time ?? TimeProvider.System).TakeAsync, time ?? TimeProvider.System)
     {
         // After a failure, the next page that asks runs its own survey, and so gets the error.
-        _repeating = SupervisedLoop.Restarts((_, _) => _isChanged = true).WithBackoff(Step, Step, _time).RunAsync(RepeatAsync, _stopping.Token);
+        _surveyLoop = SupervisedLoop.Restarts((_, _) => _isChanged = true).WithBackoff(Step, Step, _time).RunAsync(SurveyPeriodicallyAsync, _stopping.Token);
     }
 
     /// <summary>A history that surveys only when it is asked to.</summary>
     internal ClusterHistory(Func<ClusterSnapshot?, CancellationToken, Task<ClusterSnapshot>> look, TimeProvider time)
     {
-        _check = look;
+        _takeSurvey = look;
         _time = time;
         _clock = new MonotonicClock(time);
     }
@@ -65,7 +65,7 @@ public sealed class ClusterHistory : IAsyncDisposable
     /// <exception cref="ClientException">The cluster refuses, or does not respond.</exception>
     public async Task<ClusterSnapshot> SurveyAsync(CancellationToken cancellation = default)
     {
-        await _looking.WaitAsync(cancellation).ConfigureAwait(false);
+        await _surveyLock.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
             if (_latest is { } latest && !_isChanged && _time.GetElapsedTime(_surveyedAt) < Freshness)
@@ -75,7 +75,7 @@ public sealed class ClusterHistory : IAsyncDisposable
 
             _isChanged = false;
             var began = _time.GetTimestamp();
-            var survey = await _check(_latest, cancellation).ConfigureAwait(false);
+            var survey = await _takeSurvey(_latest, cancellation).ConfigureAwait(false);
             // The wait for a failed broker costs the cluster nothing, and must not hide its recovery for a minute.
             if (!survey.Health.Facts.Brokers.Any(broker => broker.IsSilent || broker.IsCutOff))
             {
@@ -85,13 +85,13 @@ public sealed class ClusterHistory : IAsyncDisposable
 
             _surveyedAt = _time.GetTimestamp();
             FollowWallClock();
-            var recorded = Add(survey);
+            var recorded = RecordSurvey(survey);
             _latest = recorded;
             return recorded;
         }
         finally
         {
-            _looking.Release();
+            _surveyLock.Release();
         }
     }
 
@@ -124,7 +124,7 @@ public sealed class ClusterHistory : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
-        await _repeating.ConfigureAwait(false);
+        await _surveyLoop.ConfigureAwait(false);
         _stopping.Dispose();
     }
 
@@ -163,7 +163,7 @@ public sealed class ClusterHistory : IAsyncDisposable
         }
     }
 
-    private ClusterSnapshot Add(ClusterSnapshot survey)
+    private ClusterSnapshot RecordSurvey(ClusterSnapshot survey)
     {
         if (_latest is { } before && survey.At > before.At)
         {
@@ -176,7 +176,7 @@ public sealed class ClusterHistory : IAsyncDisposable
             return survey;
         }
 
-        var isIntervalLongEnough = survey.At - baseline.Newer.At >= ShortestRate;
+        var isIntervalLongEnough = survey.At - baseline.Newer.At >= MinRateInterval;
         var withRates = survey.Since(isIntervalLongEnough ? baseline.Newer : baseline.Older);
         if (!withRates.IsMeasured)
         {
@@ -213,7 +213,7 @@ public sealed class ClusterHistory : IAsyncDisposable
         bool IsOldestExpired() => _totals.TryPeek(out var oldest) && oldest.Until < survey.At - Length;
     }
 
-    private async Task RepeatAsync()
+    private async Task SurveyPeriodicallyAsync()
     {
         var stopping = _stopping.Token;
         while (!stopping.IsCancellationRequested)

@@ -19,11 +19,11 @@ internal sealed class ClusterScanner(AdminClient admin, HealthReader reader, Tim
         var fallbackTopics = hasNumbers ? [] : (before?.Topics ?? []).DistinctBy(topic => topic.Id).ToDictionary(topic => topic.Id);
         var topics = facts.Topics.Select(topic => topic.Topic)
             .OrderBy(topic => topic.Name, StringComparer.Ordinal)
-            .Select(topic => StateOf(topic, numbers, sizes, fallbackTopics.GetValueOrDefault(topic.Id)) with { Health = health.OfTopic(topic.Name) });
-        return new(time.GetUtcNow(), facts.Cluster.Id, facts.Cluster.Controller, BrokersOf(health), [.. topics], hasNumbers) { Health = health };
+            .Select(topic => CreateTopicState(topic, numbers, sizes, fallbackTopics.GetValueOrDefault(topic.Id)) with { Health = health.OfTopic(topic.Name) });
+        return new(time.GetUtcNow(), facts.Cluster.Id, facts.Cluster.Controller, CreateBrokerStates(health), [.. topics], hasNumbers) { Health = health };
     }
 
-    private static TopicState StateOf(TopicDescription topic, Numbers numbers, Dictionary<TopicPartition, long?> sizes, TopicState? before)
+    private static TopicState CreateTopicState(TopicDescription topic, Numbers numbers, Dictionary<TopicPartition, long?> sizes, TopicState? before)
     {
         var partitionNumbers = new PartitionNumbers[topic.Partitions.Count];
         foreach (var (index, partition) in topic.Partitions.Index())
@@ -49,7 +49,7 @@ internal sealed class ClusterScanner(AdminClient admin, HealthReader reader, Tim
         };
     }
 
-    private static List<BrokerState> BrokersOf(ClusterHealth health)
+    private static List<BrokerState> CreateBrokerStates(ClusterHealth health)
     {
         var leads = new Dictionary<int, int>();
         var replicas = new Dictionary<int, int>();
@@ -58,11 +58,11 @@ internal sealed class ClusterScanner(AdminClient admin, HealthReader reader, Tim
         {
             if (partition.Leader is { } leader)
             {
-                Count(leads, [leader]);
+                IncrementCounts(leads, [leader]);
             }
 
-            Count(replicas, partition.Replicas);
-            Count(inSync, partition.InSyncReplicas);
+            IncrementCounts(replicas, partition.Replicas);
+            IncrementCounts(inSync, partition.InSyncReplicas);
         }
 
         var states = new List<BrokerState>();
@@ -90,7 +90,7 @@ internal sealed class ClusterScanner(AdminClient admin, HealthReader reader, Tim
         return states;
     }
 
-    private static void Count(Dictionary<int, int> counts, IReadOnlyList<int> brokers)
+    private static void IncrementCounts(Dictionary<int, int> counts, IReadOnlyList<int> brokers)
     {
         foreach (var broker in brokers)
         {

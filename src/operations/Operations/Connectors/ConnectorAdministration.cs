@@ -21,15 +21,15 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
         var all = await _service.GetAsync("connectors?expand=status&expand=info&rates=true", cancellation).ConfigureAwait(false) as JsonObject ?? [];
         return
         [
-            .. all.Select(pair => ConnectorStatus.Of(pair.Value!["status"]!, SettingsIn(pair.Value["info"]?["config"])))
+            .. all.Select(pair => ConnectorStatus.Of(pair.Value!["status"]!, ParseSettings(pair.Value["info"]?["config"])))
                 .OrderBy(status => status.Name, StringComparer.Ordinal)
         ];
     }
 
     public async Task<ConnectorDetails> GetAsync(string name, CancellationToken cancellation = default)
     {
-        var settings = SettingsIn(await _service.GetAsync(PathOf(name, "config"), cancellation).ConfigureAwait(false));
-        var status = await _service.GetAsync(PathOf(name, "status?rates=true"), cancellation).ConfigureAwait(false);
+        var settings = ParseSettings(await _service.GetAsync(GetConnectorPath(name, "config"), cancellation).ConfigureAwait(false));
+        var status = await _service.GetAsync(GetConnectorPath(name, "status?rates=true"), cancellation).ConfigureAwait(false);
         var topics = await ListTopicsAsync(name, cancellation).ConfigureAwait(false);
         return new ConnectorDetails(ConnectorStatus.Of(status!, settings), settings, topics);
     }
@@ -41,7 +41,7 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
     /// <param name="initialState">RUNNING, PAUSED or STOPPED; null lets the connector run.</param>
     public Task CreateAsync(IReadOnlyDictionary<string, string?> settings, string? initialState, CancellationToken cancellation)
     {
-        var body = new JsonObject { ["name"] = settings.GetValueOrDefault("name"), ["config"] = Json(settings) };
+        var body = new JsonObject { ["name"] = settings.GetValueOrDefault("name"), ["config"] = ToJson(settings) };
         if (initialState is not null)
         {
             body["initial_state"] = initialState;
@@ -52,42 +52,42 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
 
     /// <summary>Replaces all settings of a connector, which restarts with them.</summary>
     public Task ChangeAsync(string name, IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation = default) =>
-        _service.SendAsync(HttpMethod.Put, PathOf(name, "config"), Json(settings), cancellation);
+        _service.SendAsync(HttpMethod.Put, GetConnectorPath(name, "config"), ToJson(settings), cancellation);
 
     public Task PauseAsync(string name, CancellationToken cancellation = default) =>
-        _service.SendAsync(HttpMethod.Put, PathOf(name, "pause"), null, cancellation);
+        _service.SendAsync(HttpMethod.Put, GetConnectorPath(name, "pause"), null, cancellation);
 
     /// <summary>Ends the tasks of a connector, so that its offsets can be moved.</summary>
     public Task StopAsync(string name, CancellationToken cancellation = default) =>
-        _service.SendAsync(HttpMethod.Put, PathOf(name, "stop"), null, cancellation);
+        _service.SendAsync(HttpMethod.Put, GetConnectorPath(name, "stop"), null, cancellation);
 
     public Task ResumeAsync(string name, CancellationToken cancellation = default) =>
-        _service.SendAsync(HttpMethod.Put, PathOf(name, "resume"), null, cancellation);
+        _service.SendAsync(HttpMethod.Put, GetConnectorPath(name, "resume"), null, cancellation);
 
     /// <summary>Restarts a connector with all its tasks, or a single task.</summary>
     public Task RestartAsync(string name, int? task = null, CancellationToken cancellation = default)
     {
         var action = task is { } number ? $"tasks/{number}/restart" : "restart?includeTasks=true";
-        return _service.SendAsync(HttpMethod.Post, PathOf(name, action), null, cancellation);
+        return _service.SendAsync(HttpMethod.Post, GetConnectorPath(name, action), null, cancellation);
     }
 
     /// <summary>Deletes a connector. Its offsets are kept: a new connector of the same name continues from them.</summary>
     public Task DeleteAsync(string name, CancellationToken cancellation = default) =>
-        _service.SendAsync(HttpMethod.Delete, PathOf(name, null), null, cancellation);
+        _service.SendAsync(HttpMethod.Delete, GetConnectorPath(name, null), null, cancellation);
 
     /// <summary>The topics that a connector has read or written, by name.</summary>
     public async Task<IReadOnlyList<string>> ListTopicsAsync(string name, CancellationToken cancellation = default)
     {
-        var response = await _service.GetAsync(PathOf(name, "topics"), cancellation).ConfigureAwait(false);
-        return [.. Texts(response?[name]?["topics"]).Order(StringComparer.Ordinal)];
+        var response = await _service.GetAsync(GetConnectorPath(name, "topics"), cancellation).ConfigureAwait(false);
+        return [.. ReadStrings(response?[name]?["topics"]).Order(StringComparer.Ordinal)];
     }
 
     /// <summary>The offsets that a connector has stored, by partition.</summary>
     public async Task<IReadOnlyList<ConnectorOffset>> ListOffsetsAsync(string name, CancellationToken cancellation = default)
     {
-        var response = await _service.GetAsync(PathOf(name, "offsets"), cancellation).ConfigureAwait(false);
+        var response = await _service.GetAsync(GetConnectorPath(name, "offsets"), cancellation).ConfigureAwait(false);
         var offsets = (response?["offsets"] as JsonArray ?? [])
-            .Select(node => new ConnectorOffset(TextOf(node!["partition"]) ?? "null", TextOf(node["offset"]) ?? "null"));
+            .Select(node => new ConnectorOffset(FormatValue(node!["partition"]) ?? "null", FormatValue(node["offset"]) ?? "null"));
         return [.. offsets.OrderBy(offset => offset.Partition.Length).ThenBy(offset => offset.Partition, StringComparer.Ordinal)];
     }
 
@@ -96,14 +96,14 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
     public Task MoveOffsetsAsync(string name, IEnumerable<ConnectorOffset> offsets, CancellationToken cancellation = default)
     {
         var changes =
-            offsets.Select(offset => new JsonObject { ["partition"] = JsonNode.Parse(offset.Partition), ["offset"] = OffsetIn(offset.Offset) });
+            offsets.Select(offset => new JsonObject { ["partition"] = JsonNode.Parse(offset.Partition), ["offset"] = ParseOffset(offset.Offset) });
         return _service.SendAsync(
-            HttpMethod.Patch, PathOf(name, "offsets"), new JsonObject { ["offsets"] = new JsonArray([.. changes]) }, cancellation);
+            HttpMethod.Patch, GetConnectorPath(name, "offsets"), new JsonObject { ["offsets"] = new JsonArray([.. changes]) }, cancellation);
     }
 
     /// <summary>Deletes all offsets of a stopped connector, which then begins as a new one does.</summary>
     public Task DeleteOffsetsAsync(string name, CancellationToken cancellation = default) =>
-        _service.SendAsync(HttpMethod.Delete, PathOf(name, "offsets"), null, cancellation);
+        _service.SendAsync(HttpMethod.Delete, GetConnectorPath(name, "offsets"), null, cancellation);
 
     /// <summary>The newest version of each connector plug-in, ordered by name.</summary>
     public async Task<IReadOnlyList<ConnectorPlugin>> ListPluginsAsync(CancellationToken cancellation = default)
@@ -133,9 +133,9 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
     public async Task<ConnectorForm> CheckAsync(
         string plugin, IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation = default)
     {
-        var response = await _service.SendAsync(HttpMethod.Put, $"connector-plugins/{Encode(plugin)}/config/validate", Json(settings), cancellation)
+        var response = await _service.SendAsync(HttpMethod.Put, $"connector-plugins/{Encode(plugin)}/config/validate", ToJson(settings), cancellation)
             .ConfigureAwait(false);
-        return new ConnectorForm([.. (response?["configs"] as JsonArray ?? []).Select(config => FieldIn(config!["definition"]!, config["value"]!))])
+        return new ConnectorForm([.. (response?["configs"] as JsonArray ?? []).Select(config => ParseField(config!["definition"]!, config["value"]!))])
         {
             Warnings = [.. (response?["warnings"] as JsonArray ?? []).Select(warning => $"{warning?["message"]}")],
         };
@@ -146,10 +146,10 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
         string plugin, IReadOnlyDictionary<string, string?> settings, int count = 10, CancellationToken cancellation = default)
     {
         var response = await _service.SendAsync(
-            HttpMethod.Post, $"connector-plugins/{Encode(plugin)}/preview?count={count}", Json(settings), cancellation).ConfigureAwait(false);
+            HttpMethod.Post, $"connector-plugins/{Encode(plugin)}/preview?count={count}", ToJson(settings), cancellation).ConfigureAwait(false);
         var records = (response?["records"] as JsonArray ?? [])
-            .Select(record => new SourcePreviewRecord((string)record!["topic"]!, TextOf(record["key"]), TextOf(record["value"])));
-        return new SourcePreview([.. records], [.. Texts(response?["notes"])]);
+            .Select(record => new SourcePreviewRecord((string)record!["topic"]!, FormatValue(record["key"]), FormatValue(record["value"])));
+        return new SourcePreview([.. records], [.. ReadStrings(response?["notes"])]);
     }
 
     /// <summary>Lists the worker's plug-in packages and, on request, those in feeds. Kafka's own workers do not support this.</summary>
@@ -173,7 +173,7 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
         _service.SendAsync(HttpMethod.Delete, PluginPackages.PathOf(id, version), null, cancellation);
 
     /// <summary>Refuses null, with which the worker would delete the offset.</summary>
-    private static JsonObject OffsetIn(string text)
+    private static JsonObject ParseOffset(string text)
     {
         const string expectation = "An offset is a JSON object with at least one field.";
         try
@@ -200,7 +200,7 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
             IsInstalled = (bool?)node["built_in"] == false,
         };
 
-    private static FormField FieldIn(JsonNode definition, JsonNode value) => new(
+    private static FormField ParseField(JsonNode definition, JsonNode value) => new(
         (string)definition["name"]!,
         (string?)definition["display_name"] ?? (string)definition["name"]!,
         (string?)definition["type"] ?? "STRING",
@@ -209,23 +209,23 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
         (string?)definition["importance"] ?? "LOW",
         (string?)definition["documentation"] ?? "",
         (string?)definition["group"],
-        [.. Texts(value["recommended_values"])],
-        [.. Texts(value["errors"])],
+        [.. ReadStrings(value["recommended_values"])],
+        [.. ReadStrings(value["errors"])],
         (bool?)value["visible"] ?? true);
 
-    private static Dictionary<string, string?> SettingsIn(JsonNode? settings) =>
+    private static Dictionary<string, string?> ParseSettings(JsonNode? settings) =>
         (settings as JsonObject ?? []).ToDictionary(pair => pair.Key, pair => pair.Value?.ToString());
 
-    private static JsonObject Json(IReadOnlyDictionary<string, string?> settings) =>
+    private static JsonObject ToJson(IReadOnlyDictionary<string, string?> settings) =>
         new(settings.Select(setting => KeyValuePair.Create(setting.Key, (JsonNode?)setting.Value)));
 
     /// <summary>Returns strings unquoted, and other values as JSON.</summary>
-    private static string? TextOf(JsonNode? value) =>
+    private static string? FormatValue(JsonNode? value) =>
         value is JsonValue text && text.TryGetValue<string>(out var unquoted) ? unquoted : value?.ToJsonString(Readable);
 
-    private static IEnumerable<string> Texts(JsonNode? array) => (array as JsonArray ?? []).Select(text => (string?)text).OfType<string>();
+    private static IEnumerable<string> ReadStrings(JsonNode? array) => (array as JsonArray ?? []).Select(text => (string?)text).OfType<string>();
 
-    private static string PathOf(string name, string? rest)
+    private static string GetConnectorPath(string name, string? rest)
     {
         var path = $"connectors/{Encode(name)}";
         return rest is null ? path : $"{path}/{rest}";

@@ -20,7 +20,7 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
 
     private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(1);
 
-    private readonly string[] _named =
+    private readonly string[] _configuredTopics =
         (connector.Settings.GetValueOrDefault("topics") ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
     public string Topic { get; } = TopicOf(connector) ?? throw new ArgumentException($"{connector.Status.Name} has no dead letter queue.");
@@ -29,7 +29,7 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
     /// Whether masks may concern the queue or the sink's topics. Then no content is shown or sent: a cause may quote a field, and a copy in
     /// another topic escapes its mask.
     /// </summary>
-    public bool IsMasked => masks is not null && _named.Concat(connector.Topics).Append(Topic).Any(masks.MayConcern);
+    public bool IsMasked => masks is not null && _configuredTopics.Concat(connector.Topics).Append(Topic).Any(masks.MayConcern);
 
     /// <returns>Null if the connector has no dead letter queue.</returns>
     public static string? TopicOf(ConnectorDetails connector)
@@ -60,7 +60,7 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
             var query = new RecordQuery(Topic) { From = from, MaxText = MaxText, MaxBytes = MaxPageBytes };
             var page = await new TopicReader(client, registry, masks).SearchAsync(query, cancellation: cancellation).ConfigureAwait(false);
             var next = page.End == SearchEnd.Complete ? null : page.Next;
-            return new DeadLetterPage([.. page.Records.Select(record => LetterOf(record, redactor))], next, page.Unavailable);
+            return new DeadLetterPage([.. page.Records.Select(record => ToDeadLetter(record, redactor))], next, page.Unavailable);
         }
         catch (ClientException e) when (e.Code == ErrorCode.UnknownTopicOrPartition)
         {
@@ -79,9 +79,9 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
             throw new InvalidOperationException("Masked records cannot be sent again.");
         }
 
-        var record = await ReadAsync(letter.Record, cancellation).ConfigureAwait(false);
-        var (ownHeaderCount, context) = Split([.. record.Headers.Select(header => new ShownHeader(header.Key, Encoding.UTF8.GetString(header.Value ?? [])))]);
-        if (TargetOf(context) is not { } target || target != letter.Target)
+        var record = await ReadRawRecordAsync(letter.Record, cancellation).ConfigureAwait(false);
+        var (ownHeaderCount, context) = SplitHeaders([.. record.Headers.Select(header => new ShownHeader(header.Key, Encoding.UTF8.GetString(header.Value ?? [])))]);
+        if (FindTargetTopic(context) is not { } target || target != letter.Target)
         {
             throw new InvalidOperationException($"The record is not known to come from a topic that {connector.Status.Name} reads.");
         }
@@ -97,7 +97,7 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
 
     /// <summary>A worker appends its context, the topic first. Any earlier context belongs to the record.</summary>
     /// <returns>The number of the record's own headers, and the context by names without their prefix.</returns>
-    private static (int Own, Dictionary<string, string?> Context) Split(List<ShownHeader> headers)
+    private static (int Own, Dictionary<string, string?> Context) SplitHeaders(List<ShownHeader> headers)
     {
         var contextStart = headers.FindLastIndex(header => header.Name == $"{Prefix}topic");
         var lastOrdinaryHeader = headers.FindLastIndex(header => !header.Name.StartsWith(Prefix, StringComparison.Ordinal));
@@ -106,9 +106,9 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
         return (ownHeaderCount, context.ToDictionary(header => header.Name[Prefix.Length..], header => header.Value));
     }
 
-    private DeadLetter LetterOf(ShownRecord record, Redactor redactor)
+    private DeadLetter ToDeadLetter(ShownRecord record, Redactor redactor)
     {
-        var (ownHeaderCount, context) = Split([.. record.Headers]);
+        var (ownHeaderCount, context) = SplitHeaders([.. record.Headers]);
         var origin = context.GetValueOrDefault("topic");
         var letter = new DeadLetter(record, Target: null)
         {
@@ -121,7 +121,7 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
             return letter with { Record = record with { Key = null, Value = null, Headers = [] }, Cause = MaskRules.Sign };
         }
 
-        var target = record.Damage is null ? TargetOf(context) : null;
+        var target = record.Damage is null ? FindTargetTopic(context) : null;
         var cause = context.GetValueOrDefault("exception.message") ?? context.GetValueOrDefault("exception.class.name") ?? record.Damage;
         return letter with
         {
@@ -133,28 +133,28 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
         bool IsOriginMasked() => origin is not null && masks is not null && masks.MayConcern(origin);
     }
 
-    private string? TargetOf(Dictionary<string, string?> context)
+    private string? FindTargetTopic(Dictionary<string, string?> context)
     {
         if (context.GetValueOrDefault("topic") is not { } topic)
         {
-            return _named is [var only] ? only : null;
+            return _configuredTopics is [var only] ? only : null;
         }
 
-        return context.GetValueOrDefault("connector.name") == connector.Status.Name && Reads(topic) ? topic : null;
+        return context.GetValueOrDefault("connector.name") == connector.Status.Name && IsInputTopic(topic) ? topic : null;
     }
 
-    private bool Reads(string topic)
+    private bool IsInputTopic(string topic)
     {
         var pattern = connector.Settings.GetValueOrDefault("topics.regex");
         if (string.IsNullOrEmpty(pattern))
         {
-            return _named.Contains(topic);
+            return _configuredTopics.Contains(topic);
         }
 
         return connector.Topics.Contains(topic) && Regex.IsMatch(topic, $"^(?:{pattern})$", RegexOptions.CultureInvariant, MatchTimeout);
     }
 
-    private async Task<ConsumedRecord<byte[], byte[]>> ReadAsync(ShownRecord letter, CancellationToken cancellation)
+    private async Task<ConsumedRecord<byte[], byte[]>> ReadRawRecordAsync(ShownRecord letter, CancellationToken cancellation)
     {
         await using var reader = new WindowReader(client, Topic, partitions: 1);
         var window = new Dictionary<int, (long, long)> { [letter.Partition] = (letter.Offset, letter.Offset + 1) };

@@ -24,7 +24,7 @@ public sealed partial record PastedConnector(IReadOnlyDictionary<string, string?
             var topLevelNames = root.EnumerateObject().Where(member => member.NameEquals("name"));
             foreach (var member in settingsObject.EnumerateObject().Concat(topLevelNames))
             {
-                var value = TextOf(member.Value);
+                var value = ToSettingValue(member.Value);
                 if (!settings.TryAdd(member.Name, value) && settings[member.Name] != value)
                 {
                     throw new FormatException($"\"{member.Name}\" is given twice, with different values. Remove one.");
@@ -36,7 +36,7 @@ public sealed partial record PastedConnector(IReadOnlyDictionary<string, string?
                 throw new FormatException("The configuration has no \"connector.class\", which names the plug-in.");
             }
 
-            var initialState = isWrapped && root.TryGetProperty("initial_state", out var state) ? TextOf(state) : null;
+            var initialState = isWrapped && root.TryGetProperty("initial_state", out var state) ? ToSettingValue(state) : null;
             return new PastedConnector(settings, initialState);
         }
         catch (InvalidOperationException e)
@@ -115,12 +115,12 @@ public sealed partial record PastedConnector(IReadOnlyDictionary<string, string?
     }
 
     /// <summary>Every setting is text. A list has commas between its items, and an object, such as a schema, stays JSON.</summary>
-    private static string? TextOf(JsonElement value) => value.ValueKind switch
+    private static string? ToSettingValue(JsonElement value) => value.ValueKind switch
     {
         JsonValueKind.Null => null,
         JsonValueKind.String => value.GetString(),
         JsonValueKind.Array when value.EnumerateArray().All(item => item.ValueKind is JsonValueKind.String or JsonValueKind.Number) =>
-            string.Join(',', value.EnumerateArray().Select(TextOf)),
+            string.Join(',', value.EnumerateArray().Select(ToSettingValue)),
         _ => value.GetRawText(),
     };
 

@@ -37,17 +37,17 @@ public sealed record PluginPackageInfo(string Id, string Version, string Descrip
         var version = (string)json["version"]!;
         var state = (string)json["state"]!;
         var defaultSupport = state == "BUILT_IN" ? "built-in" : "community";
-        return new((string)json["id"]!, version, (string?)json["description"] ?? "", [.. Items(json["types"]).Select(kind => (string)kind!)], state)
+        return new((string)json["id"]!, version, (string?)json["description"] ?? "", [.. ReadItems(json["types"]).Select(kind => (string)kind!)], state)
         {
             Support = (string?)json["support"] ?? defaultSupport,
             Authors = (string?)json["authors"],
             License = (string?)json["license"],
             Project = ParseWebUrl((string?)json["project_url"]),
-            Classes = [.. Items(json["classes"]).Select(item => new ConnectorPlugin((string)item["class"]!, (string)item["type"]!, version))],
+            Classes = [.. ReadItems(json["classes"]).Select(item => new ConnectorPlugin((string)item["class"]!, (string)item["type"]!, version))],
             IsNewer = (bool?)json["newer"] ?? false,
             InstalledBy = (string?)json["installed_by"],
             InstalledAt = (long?)json["installed_at"] is { } time ? DateTimeOffset.FromUnixTimeMilliseconds(time) : null,
-            Nodes = [.. Items(json["nodes"]).Select(item => ((int)item["id"]!, (string?)item["problem"]))],
+            Nodes = [.. ReadItems(json["nodes"]).Select(item => ((int)item["id"]!, (string?)item["problem"]))],
         };
     }
 
@@ -60,7 +60,7 @@ public sealed record PluginPackageInfo(string Id, string Version, string Descrip
         return hasKind && hasSupport && words.All(word => text.Contains(word, StringComparison.OrdinalIgnoreCase));
     }
 
-    internal static IEnumerable<JsonNode> Items(JsonNode? array) => (array as JsonArray ?? []).OfType<JsonNode>();
+    internal static IEnumerable<JsonNode> ReadItems(JsonNode? array) => (array as JsonArray ?? []).OfType<JsonNode>();
 
     private static Uri? ParseWebUrl(string? text) =>
         Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https" ? url : null;
@@ -80,8 +80,8 @@ public sealed record PluginPackages(IReadOnlyList<PluginPackageInfo> Packages, I
 
     /// <summary>Reads a worker's response.</summary>
     public static PluginPackages Of(JsonNode? json) => new(
-        [.. PluginPackageInfo.Items(json?["packages"]).Select(PluginPackageInfo.Of)],
-        [.. PluginPackageInfo.Items(json?["problems"]).Select(problem => (string)problem!)])
+        [.. PluginPackageInfo.ReadItems(json?["packages"]).Select(PluginPackageInfo.Of)],
+        [.. PluginPackageInfo.ReadItems(json?["problems"]).Select(problem => (string)problem!)])
     {
         HasHub = json?["hub"] is not null,
         HasFeeds = (bool?)json?["hub"]?["has_feeds"] ?? false,

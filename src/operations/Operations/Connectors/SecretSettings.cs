@@ -32,7 +32,7 @@ public sealed class SecretSettings(Func<string, CancellationToken, Task<JsonNode
                 continue;
             }
 
-            var passwords = await PasswordsOfAsync(plugin, cancellation).ConfigureAwait(false);
+            var passwords = await GetPasswordSettingsAsync(plugin, cancellation).ConfigureAwait(false);
             if (passwords is null && prefix.Length == 0)
             {
                 return null;
@@ -44,7 +44,7 @@ public sealed class SecretSettings(Func<string, CancellationToken, Task<JsonNode
         return declared;
     }
 
-    private async Task<List<string>?> PasswordsOfAsync(string plugin, CancellationToken cancellation)
+    private async Task<List<string>?> GetPasswordSettingsAsync(string plugin, CancellationToken cancellation)
     {
         if (!_passwords.TryGetValue(plugin, out var passwords))
         {

@@ -15,7 +15,7 @@ internal sealed class BrokerReader(AdminClient admin)
     private static readonly string[] OwnSettings = [DiskReserve.Setting, LeftTierStore.Setting, NodeReports.Node];
 
     /// <summary>Differs from the empty response of Kafka's brokers, which have none of these settings.</summary>
-    private static readonly Dictionary<string, ConfigEntry> Refused = [];
+    private static readonly Dictionary<string, ConfigEntry> RefusedSettings = [];
 
     /// <summary>False for a client that is known to lack the right.</summary>
     public bool ReadsSettings { get; init; } = true;
@@ -69,7 +69,7 @@ internal sealed class BrokerReader(AdminClient admin)
         Listing<T>? listing = null;
         foreach (var broker in brokers.Take(2))
         {
-            var settings = await ResponseTimeout.OrNullAsync(within => SettingsAsync(broker.Id, [name], within), timeout, cancellation)
+            var settings = await ResponseTimeout.OrNullAsync(within => ReadSettingsAsync(broker.Id, [name], within), timeout, cancellation)
                 .ConfigureAwait(false);
             listing = settings is null ? null : NodeReport.Read<Listing<T>>(settings, name);
             listing ??= new([], $"broker {broker.Id} does not respond.");
@@ -82,7 +82,7 @@ internal sealed class BrokerReader(AdminClient admin)
         return listing;
     }
 
-    private static DirectoryFacts FactsOf(LogDirectory directory, string? reserve)
+    private static DirectoryFacts CreateDirectoryFacts(LogDirectory directory, string? reserve)
     {
         long? reservedBytes = null;
         if (directory.TotalBytes is { } total && long.TryParse(reserve, CultureInfo.InvariantCulture, out var bytes))
@@ -101,7 +101,7 @@ internal sealed class BrokerReader(AdminClient admin)
     /// <returns>Null if the broker has not responded.</returns>
     private async Task<BrokerFacts?> ReadOnceAsync(int id, IReadOnlyCollection<TopicPartition>? sized, CancellationToken cancellation)
     {
-        var settings = ReadsSettings ? await SettingsAsync(id, OwnSettings, cancellation).ConfigureAwait(false) : Refused;
+        var settings = ReadsSettings ? await ReadSettingsAsync(id, OwnSettings, cancellation).ConfigureAwait(false) : RefusedSettings;
         if (settings is null)
         {
             return null;
@@ -119,14 +119,14 @@ internal sealed class BrokerReader(AdminClient admin)
         {
             Report = NodeReport.Read<NodeReport>(settings, NodeReports.Node),
             LeftTierStore = settings.GetValueOrDefault(LeftTierStore.Setting)?.Value,
-            Directories = [.. directories.Values.GetValueOrDefault(id, []).Select(directory => FactsOf(directory, reserve))],
+            Directories = [.. directories.Values.GetValueOrDefault(id, []).Select(directory => CreateDirectoryFacts(directory, reserve))],
             DirectoriesError = error,
-            AreDisksHidden = ReferenceEquals(settings, Refused) || error?.Code == ErrorCode.ClusterAuthorizationFailed,
+            AreDisksHidden = ReferenceEquals(settings, RefusedSettings) || error?.Code == ErrorCode.ClusterAuthorizationFailed,
         };
     }
 
-    /// <returns><see cref="Refused"/> if the broker refuses to tell them; null if it has not responded.</returns>
-    private async Task<IReadOnlyDictionary<string, ConfigEntry>?> SettingsAsync(int broker, string[] names, CancellationToken cancellation)
+    /// <returns><see cref="RefusedSettings"/> if the broker refuses to tell them; null if it has not responded.</returns>
+    private async Task<IReadOnlyDictionary<string, ConfigEntry>?> ReadSettingsAsync(int broker, string[] names, CancellationToken cancellation)
     {
         var resource = ConfigResource.Broker(broker);
         var results = await admin.DescribeConfigsAsync([resource], names, cancellation: cancellation).ConfigureAwait(false);
@@ -135,7 +135,7 @@ internal sealed class BrokerReader(AdminClient admin)
             return null;
         }
 
-        return results.Values.GetValueOrDefault(resource, Refused);
+        return results.Values.GetValueOrDefault(resource, RefusedSettings);
     }
 
     private static bool IsUnreachable(ClientException? error) => error is { IsRetriable: true } or { Code: ErrorCode.BrokerNotAvailable };

@@ -15,7 +15,7 @@ public sealed class ClusterHealth
         Facts = facts;
         var findings = Checks.States.SelectMany(check => check.Check(facts)).ToList();
         IsHealthy = findings.Count == 0 && facts.IsMetadataConfirmed;
-        _symptoms = [.. findings.SelectMany(finding => finding.Symptoms), .. Unconfirmed(facts)];
+        _symptoms = [.. findings.SelectMany(finding => finding.Symptoms), .. FindUnconfirmedStates(facts)];
         _byTopic = _symptoms.ToLookup(symptom => symptom.Partition?.Topic);
         _byBroker = _symptoms.ToLookup(symptom => symptom.Broker);
         _topics = [.. facts.Topics.Select(topic => topic.Topic.Name)];
@@ -56,7 +56,7 @@ public sealed class ClusterHealth
         return new(_byTopic[partition.Topic].Where(symptom => symptom.Partition == partition));
     }
 
-    private static IEnumerable<Symptom> Unconfirmed(Facts facts)
+    private static IEnumerable<Symptom> FindUnconfirmedStates(Facts facts)
     {
         var isStale = !facts.IsMetadataConfirmed;
         var silentBrokers = facts.Brokers.Where(broker => broker.IsSilent).Select(broker => broker.Id).ToHashSet();

@@ -12,16 +12,16 @@ public sealed record HealthReport(IReadOnlyList<Alert> Alerts, bool IsCurrent, D
 public sealed class ClusterMonitor(Func<CancellationToken, Task<Facts>> read, AlertTracker tracker, TimeSpan maxPause, TimeProvider time)
     : IAsyncDisposable
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60), ShortestRest = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60), MinPause = TimeSpan.FromSeconds(2);
 
     /// <summary>The pause after a check, as a multiple of its duration. Limits the load from probes and pages.</summary>
-    private const int RestPerCheck = 20;
+    private const int PauseFactor = 20;
 
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _stopping = new();
-    private Task _looking = Task.CompletedTask;
+    private Task _currentCheck = Task.CompletedTask;
     private long? _checkedAt;
-    private TimeSpan _cost = ShortestRest / RestPerCheck / 2;
+    private TimeSpan _checkDuration = MinPause / PauseFactor / 2;
     private volatile Facts _facts = new();
 
     /// <summary>Why the last check has failed; null if it has not.</summary>
@@ -37,7 +37,7 @@ public sealed class ClusterMonitor(Func<CancellationToken, Task<Facts>> read, Al
         Task check;
         lock (_lock)
         {
-            var wantedPauseTicks = Math.Max(_cost.Ticks * RestPerCheck, ShortestRest.Ticks);
+            var wantedPauseTicks = Math.Max(_checkDuration.Ticks * PauseFactor, MinPause.Ticks);
             var pause = TimeSpan.FromTicks(Math.Min(wantedPauseTicks, maxPause.Ticks) * Slowdown);
             var isRecent = _checkedAt is { } at && time.GetElapsedTime(at) < pause;
             check = isRecent ? Task.CompletedTask : CheckAsync();
@@ -55,12 +55,12 @@ public sealed class ClusterMonitor(Func<CancellationToken, Task<Facts>> read, Al
     {
         lock (_lock)
         {
-            if (_looking.IsCompleted && !_stopping.IsCancellationRequested)
+            if (_currentCheck.IsCompleted && !_stopping.IsCancellationRequested)
             {
-                _looking = Task.Run(ReadAsync);
+                _currentCheck = Task.Run(RunCheckAsync);
             }
 
-            return _looking;
+            return _currentCheck;
         }
     }
 
@@ -71,7 +71,7 @@ public sealed class ClusterMonitor(Func<CancellationToken, Task<Facts>> read, Al
         _stopping.Dispose();
     }
 
-    private async Task ReadAsync()
+    private async Task RunCheckAsync()
     {
         var began = time.GetTimestamp();
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
@@ -98,8 +98,8 @@ public sealed class ClusterMonitor(Func<CancellationToken, Task<Facts>> read, Al
             _checkedAt = time.GetTimestamp();
 
             // The estimate at most doubles, so that one slow check, such as the first, does not delay the next.
-            var maxTicks = Math.Max(_cost.Ticks, 1) * 2;
-            _cost = TimeSpan.FromTicks(Math.Min(time.GetElapsedTime(began).Ticks, maxTicks));
+            var maxTicks = Math.Max(_checkDuration.Ticks, 1) * 2;
+            _checkDuration = TimeSpan.FromTicks(Math.Min(time.GetElapsedTime(began).Ticks, maxTicks));
         }
     }
 }

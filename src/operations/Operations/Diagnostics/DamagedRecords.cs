@@ -11,20 +11,20 @@ internal sealed class DamagedRecords : ICheck
         from damage in broker.Report?.Damage ?? []
         let canBeCopied = damage.HasOtherReplicas && !IsDamagedElsewhere(facts, broker.Id, damage)
         let danger = canBeCopied && !damage.IsLost ? Danger.Warning : Danger.Serious
-        select new Finding(danger, Problem(broker.Id, damage), Remedy(damage, canBeCopied))
+        select new Finding(danger, DescribeProblem(broker.Id, damage), DescribeRemedy(damage, canBeCopied))
         {
             About = $"{broker.Id} {damage.Partition} {damage.From}",
             Subject = Subject.Broker(broker.Id),
-            Symptoms = [SymptomOf(broker, PartitionOf(damage))],
+            Symptoms = [CreateSymptom(broker, ParsePartition(damage))],
         };
 
-    private static TopicPartition PartitionOf(DamageFacts damage)
+    private static TopicPartition ParsePartition(DamageFacts damage)
     {
         var dash = damage.Partition.LastIndexOf('-');
         return new(damage.Partition[..dash], int.Parse(damage.Partition.AsSpan(dash + 1), CultureInfo.InvariantCulture));
     }
 
-    private static Symptom SymptomOf(BrokerFacts broker, TopicPartition partition)
+    private static Symptom CreateSymptom(BrokerFacts broker, TopicPartition partition)
     {
         var directory = broker.Directories.FirstOrDefault(
             candidate => candidate.Replicas.Any(replica => replica.Partition == partition && !replica.IsFuture));
@@ -35,11 +35,11 @@ internal sealed class DamagedRecords : ICheck
         facts.Brokers.Where(broker => broker.Id != brokerId).SelectMany(broker => broker.Report?.Damage ?? [])
             .Any(other => other.Partition == damage.Partition && other.From < damage.To && damage.From < other.To);
 
-    private static string Problem(int brokerId, DamageFacts damage) =>
+    private static string DescribeProblem(int brokerId, DamageFacts damage) =>
         $"Broker {brokerId} {(damage.IsLost ? "has lost" : "cannot read")} the records of {damage.Partition} "
         + $"at offsets {damage.From} to {damage.To - 1}: {damage.Reason}.";
 
-    private static string Remedy(DamageFacts damage, bool canBeCopied)
+    private static string DescribeRemedy(DamageFacts damage, bool canBeCopied)
     {
         const string putBack = "Stop the broker and put the segment's file back from a copy of the disk";
         var acceptLoss = $"start the broker with --set milena.repair.accept-loss={damage.Partition} to go on without them";
@@ -55,10 +55,10 @@ internal sealed class DamagedRecords : ICheck
                 $"Another replica is damaged there too. If none is intact, consumers stop at offset {damage.From}. {putBack}, or {acceptLoss}.",
             _ => $"There is no other replica, and consumers stop at offset {damage.From}. {putBack}, or {acceptLoss}.",
         };
-        return $"{remedy}{EffectOn(PartitionOf(damage).Topic)} Check the disk.";
+        return $"{remedy}{DescribeEffectOnTopic(ParsePartition(damage).Topic)} Check the disk.";
     }
 
-    private static string EffectOn(string topic) => topic switch
+    private static string DescribeEffectOnTopic(string topic) => topic switch
     {
         "_schemas" => " The records are schemas: import the lost ones with their ids before any other is registered, or the ids are used again.",
         "__consumer_offsets" => " The records are committed offsets: without them, groups go back to an earlier commit or reset.",

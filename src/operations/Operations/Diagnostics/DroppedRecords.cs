@@ -17,16 +17,16 @@ internal sealed class DroppedRecords : ICheck
     public static Finding? Of(ConnectorFacts connector) => CheckDropReport(
         new Subject(SubjectKind.Connector, connector.Name),
         connector.Dropped,
-        $"{FixOfConnector(connector.Dropped?.Last?.Cause ?? "")} It does not read the dropped records again. "
-            + $"To see each task's count: milena connect status {Checks.Word(connector.Name)}");
+        $"{SuggestConnectorFix(connector.Dropped?.Last?.Cause ?? "")} It does not read the dropped records again. "
+            + $"To see each task's count: milena connect status {Checks.QuoteForShell(connector.Name)}");
 
     private static Finding? CheckQuery(QueryFacts query) => CheckDropReport(
         new Subject(SubjectKind.Query, query.Id),
         query.Dropped,
-        $"{FixOfQuery(query.Dropped?.Last?.Cause ?? "")} It does not read the dropped records again. "
-            + $"To see its count: milena sql -e {Checks.Word($"EXPLAIN {query.Id};")}");
+        $"{SuggestQueryFix(query.Dropped?.Last?.Cause ?? "")} It does not read the dropped records again. "
+            + $"To see its count: milena sql -e {Checks.QuoteForShell($"EXPLAIN {query.Id};")}");
 
-    private static string FixOfConnector(string cause)
+    private static string SuggestConnectorFix(string cause)
     {
         if (cause.StartsWith(DropCause.Deleted, StringComparison.Ordinal))
         {
@@ -36,7 +36,7 @@ internal sealed class DroppedRecords : ICheck
         return "Correct the data, or the connector's converters, transforms or target.";
     }
 
-    private static string FixOfQuery(string cause)
+    private static string SuggestQueryFix(string cause)
     {
         if (cause.StartsWith(DropCause.Deleted, StringComparison.Ordinal))
         {

@@ -65,9 +65,9 @@ public sealed record Facts
     /// <summary>Fills in from earlier facts what the cluster does not report now, so that a problem does not seem resolved.</summary>
     public Facts Following(Facts before)
     {
-        var groups = GroupsProblem is null ? GroupsAfter(before.Groups) : before.Groups;
-        var connectorsProblem = Connectors.Problem ?? Lost(before, node => node.HasConnectors);
-        var queriesProblem = Queries.Problem ?? Lost(before, node => node.HasQueries);
+        var groups = GroupsProblem is null ? MergeEarlierGroups(before.Groups) : before.Groups;
+        var connectorsProblem = Connectors.Problem ?? DescribeLostService(before, node => node.HasConnectors);
+        var queriesProblem = Queries.Problem ?? DescribeLostService(before, node => node.HasQueries);
         return this with
         {
             Groups = groups,
@@ -117,7 +117,7 @@ public sealed record Facts
     }
 
     /// <summary>Null unless all nodes with a service are down. No node then runs or reports its connectors or queries.</summary>
-    private string? Lost(Facts before, Func<NodeReport, bool> serves)
+    private string? DescribeLostService(Facts before, Func<NodeReport, bool> serves)
     {
         if (Brokers.Any(HasService))
         {
@@ -135,7 +135,7 @@ public sealed record Facts
     /// Keeps the earlier lag of groups that are affected by a partition without a leader. Such a partition reports no end offset and, in the
     /// offsets topic, no groups.
     /// </summary>
-    private IReadOnlyList<GroupFacts> GroupsAfter(IReadOnlyList<GroupFacts> before)
+    private IReadOnlyList<GroupFacts> MergeEarlierGroups(IReadOnlyList<GroupFacts> before)
     {
         var leaderless = Partitions().Where(partition => partition.State.Leader is null).Select(partition => partition.Name).ToHashSet();
         if (leaderless.Count == 0)

@@ -20,13 +20,13 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
     private const string NoQuorum = "the metadata quorum has no leader.";
 
     /// <summary>The topic settings that the periodic checks need.</summary>
-    private static readonly string[] Needed = ["min.insync.replicas", "cleanup.policy", "remote.storage.enable"];
+    private static readonly string[] PeriodicTopicSettings = ["min.insync.replicas", "cleanup.policy", "remote.storage.enable"];
 
     /// <summary>How long a service, or the coordinators, may take to respond.</summary>
     private static readonly TimeSpan Timeout = ResponseTimeout.FromSeconds(10);
 
     /// <summary>The most groups whose unread records are read in one check, to learn their age.</summary>
-    private const int MaxAged = 200;
+    private const int MaxGroupsWithTimeLag = 200;
 
     private readonly AdminClient _admin = client.Admin;
     private readonly BrokerReader _brokers = new(client.Admin);
@@ -42,25 +42,25 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
         // Requests for mirrors and groups would only wait for their timeouts.
         var lacksQuorum = responding.Count > 0 && responding.TrueForAll(broker => broker.IsCutOff);
         var mirrors = lacksQuorum ? Task.FromResult(new Listing<MirrorStatus>([], NoQuorum)) : _admin.SurveyMirrorsAsync(Timeout, cancellation);
-        var connectors = ConnectorsAsync(responding, cancellation);
-        var queries = QueriesAsync(responding, cancellation);
+        var connectors = ReadConnectorsAsync(responding, cancellation);
+        var queries = ReadQueriesAsync(responding, cancellation);
         var limits = responding.Select(broker => broker.Report?.Limits).OfType<LagLimits>().FirstOrDefault(LagLimits.Default);
 
         var settings = await ReadSettingsAsync(facts.Topics, responding, cancellation).ConfigureAwait(false);
         var topics = facts.Topics
-            .Select(topic => topic with { Settings = ValuesOf(settings.GetValueOrDefault(ConfigResource.Topic(topic.Topic.Name))) })
+            .Select(topic => topic with { Settings = GetSettingValues(settings.GetValueOrDefault(ConfigResource.Topic(topic.Topic.Name))) })
             .ToList();
 
         var reachable = facts.ReachablePartitions();
-        var tierRequest = WithoutTierAsync(topics, reachable, cancellation);
+        var tierRequest = FindTopicsWithoutTierAsync(topics, reachable, cancellation);
         var numbers = await Numbers.RequestAsync(_admin, facts, cancellation).ConfigureAwait(false);
 
         // After the first offsets: a group that is read before them could seem to have missed what retention has deleted since.
-        var groupsRequest = lacksQuorum ? Task.FromResult<(IReadOnlyList<GroupFacts>, string?)>(([], NoQuorum)) : GroupsAsync(limits, cancellation);
+        var groupsRequest = lacksQuorum ? Task.FromResult<(IReadOnlyList<GroupFacts>, string?)>(([], NoQuorum)) : ReadGroupsAsync(limits, cancellation);
         var withoutTier = await tierRequest.ConfigureAwait(false);
 
         // Skip topics whose tiered storage is unavailable: a lookup of their old records by time would fail too.
-        var growthShares = await GrowingAsync(topics, [.. reachable.Where(partition => !withoutTier.Contains(partition.Topic))], numbers, cancellation)
+        var growthShares = await MeasureGrowthSharesAsync(topics, [.. reachable.Where(partition => !withoutTier.Contains(partition.Topic))], numbers, cancellation)
             .ConfigureAwait(false);
         var (groups, problem) = await groupsRequest.ConfigureAwait(false);
         return facts with
@@ -81,8 +81,8 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
 
         async Task<BrokerFacts> CompleteBrokerAsync(BrokerFacts broker, BrokerDescription address) => broker with
         {
-            Versions = broker.Responds && _transport is { } tcp ? await VersionsAsync(tcp, address, cancellation).ConfigureAwait(false) : null,
-            Settings = SettingsOf(address, settings.GetValueOrDefault(ConfigResource.Broker(broker.Id))),
+            Versions = broker.Responds && _transport is { } tcp ? await ReadApiVersionsAsync(tcp, address, cancellation).ConfigureAwait(false) : null,
+            Settings = GetBrokerSettings(address, settings.GetValueOrDefault(ConfigResource.Broker(broker.Id))),
             Directories = [.. broker.Directories.Select(directory => directory with { GrowthPerHour = EstimateHourlyGrowth(directory) })],
         };
 
@@ -100,14 +100,14 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
             resources = resources.Concat(brokers.Select(broker => ConfigResource.Broker(broker.Id)));
         }
 
-        var names = isPeriodic ? Needed : null;
+        var names = isPeriodic ? PeriodicTopicSettings : null;
         var results = await _admin.DescribeConfigsAsync(resources, names, cancellation: cancellation).ConfigureAwait(false);
         return results.Values;
     }
 
-    private Dictionary<string, string> SettingsOf(BrokerDescription broker, IReadOnlyDictionary<string, ConfigEntry>? settings)
+    private Dictionary<string, string> GetBrokerSettings(BrokerDescription broker, IReadOnlyDictionary<string, ConfigEntry>? settings)
     {
-        var values = ValuesOf(settings);
+        var values = GetSettingValues(settings);
         if (security is not null && settings?.GetValueOrDefault(Listeners) is { IsDefault: true })
         {
             // The broker got its address from another setting. Use the advertised address, and this client's protocol, which shows
@@ -124,12 +124,12 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
         return values;
     }
 
-    private static Dictionary<string, string> ValuesOf(IReadOnlyDictionary<string, ConfigEntry>? settings) =>
+    private static Dictionary<string, string> GetSettingValues(IReadOnlyDictionary<string, ConfigEntry>? settings) =>
         (settings?.Values ?? []).Where(setting => setting.Value is not null).ToDictionary(setting => setting.Name, setting => setting.Value!);
 
     /// <summary>The share of each partition that was written in the last hour.</summary>
     /// <returns>Omits partitions that already delete old records, because they do not grow. Null if the brokers did not report offsets.</returns>
-    private async Task<Dictionary<TopicPartition, double>?> GrowingAsync(
+    private async Task<Dictionary<TopicPartition, double>?> MeasureGrowthSharesAsync(
         List<TopicFacts> topics, List<TopicPartition> reachable, Numbers numbers, CancellationToken cancellation)
     {
         if (numbers is not { First: { } first, End: { } end })
@@ -152,7 +152,7 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
             .ToDictionary(pair => pair.Key, pair => 1 - ((double)pair.Value.Offset!.Value / end[pair.Key].Offset!.Value));
     }
 
-    private async Task<Listing<ConnectorFacts>> ConnectorsAsync(List<BrokerFacts> brokers, CancellationToken cancellation)
+    private async Task<Listing<ConnectorFacts>> ReadConnectorsAsync(List<BrokerFacts> brokers, CancellationToken cancellation)
     {
         var hosts = brokers.Where(broker => broker.Report is { HasConnectors: true });
         var reported = await _brokers.ListAsync<ConnectorFacts>(hosts, NodeReports.Connectors, Timeout, cancellation)
@@ -166,7 +166,7 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
         return reported ?? new([]);
     }
 
-    private async Task<Listing<QueryFacts>> QueriesAsync(List<BrokerFacts> brokers, CancellationToken cancellation)
+    private async Task<Listing<QueryFacts>> ReadQueriesAsync(List<BrokerFacts> brokers, CancellationToken cancellation)
     {
         var hosts = brokers.Where(broker => broker.Report is { HasQueries: true });
         var reported = await _brokers.ListAsync<QueryFacts>(hosts, NodeReports.Queries, Timeout, cancellation)
@@ -183,7 +183,7 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
     /// <summary>
     /// Finds the topics whose tiered storage is unavailable. Brokers report the latest tiered offset only if they can use the storage.
     /// </summary>
-    private async Task<IReadOnlyList<string>> WithoutTierAsync(List<TopicFacts> topics, List<TopicPartition> reachable, CancellationToken cancellation)
+    private async Task<IReadOnlyList<string>> FindTopicsWithoutTierAsync(List<TopicFacts> topics, List<TopicPartition> reachable, CancellationToken cancellation)
     {
         var tiered = topics.Where(topic => topic.Settings.GetValueOrDefault("remote.storage.enable") == "true")
             .Select(topic => topic.Topic.Name)
@@ -211,7 +211,7 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
     /// <summary>
     /// Reads the groups. A failure is returned and not thrown: the coordinators may be the problem, and the other facts are still needed.
     /// </summary>
-    private async Task<(IReadOnlyList<GroupFacts> Groups, string? Problem)> GroupsAsync(LagLimits limits, CancellationToken cancellation)
+    private async Task<(IReadOnlyList<GroupFacts> Groups, string? Problem)> ReadGroupsAsync(LagLimits limits, CancellationToken cancellation)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         deadline.CancelAfter(Timeout);
@@ -222,7 +222,7 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
             var behind = lags.FindAll(lag => lag.Records > 0);
             var described = (await _admin.DescribeGroupsAsync(behind.ConvertAll(lag => lag.Group), cancellation: deadline.Token).ConfigureAwait(false))
                 .Values;
-            var lagsWithTimes = limits.Age is { } age ? await OlderThanAsync(behind, DateTimeOffset.UtcNow - age, cancellation).ConfigureAwait(false) : [];
+            var lagsWithTimes = limits.Age is { } age ? await FindLagsOlderThanAsync(behind, DateTimeOffset.UtcNow - age, cancellation).ConfigureAwait(false) : [];
             var all = lagsWithTimes.UnionBy(lags, lag => lag.Group).OrderBy(lag => lag.Group, StringComparer.Ordinal);
             return ([.. all.Select(lag => new GroupFacts(described.GetValueOrDefault(lag.Group)?.Members.Count, lag))], null);
         }
@@ -237,7 +237,7 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
     /// One request for offsets by time rules out the groups that keep up. The records of the others are read: what a group has not read may be no
     /// more than a transaction's marker.
     /// </remarks>
-    private async Task<IReadOnlyList<GroupLag>> OlderThanAsync(List<GroupLag> lags, DateTimeOffset time, CancellationToken cancellation)
+    private async Task<IReadOnlyList<GroupLag>> FindLagsOlderThanAsync(List<GroupLag> lags, DateTimeOffset time, CancellationToken cancellation)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         deadline.CancelAfter(Timeout);
@@ -249,7 +249,7 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
 
             var oldLags = lags.Where(lag => lag.Partitions.Any(IsOld))
                 .OrderByDescending(lag => lag.Records)
-                .Take(MaxAged)
+                .Take(MaxGroupsWithTimeLag)
                 .ToList();
             var lagsToRead = oldLags.ConvertAll(lag => new GroupLag(lag.Group, [.. lag.Partitions.Where(IsOld)]));
             var timedLags = await UnreadRecords.FindTimesAsync(client, lagsToRead, deadline.Token).ConfigureAwait(false);
@@ -267,7 +267,7 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
 
     /// <summary>The version ranges of all APIs that a broker supports. They distinguish brokers of different releases.</summary>
     /// <returns>Null where the broker cannot be reached from here.</returns>
-    private static async Task<string?> VersionsAsync(TcpTransport transport, BrokerDescription broker, CancellationToken cancellation)
+    private static async Task<string?> ReadApiVersionsAsync(TcpTransport transport, BrokerDescription broker, CancellationToken cancellation)
     {
         try
         {

@@ -121,7 +121,7 @@ public static class Checks
         [.. Health.Concat(Setup).SelectMany(check => check.Check(facts)).OrderByDescending(finding => finding.Danger)];
 
     /// <summary>A name as one word of a shell's command, so that a remedy can be pasted whatever the name holds.</summary>
-    internal static string Word(string name)
+    internal static string QuoteForShell(string name)
     {
         var isShellSafe = name.Length > 0
             && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.');
@@ -130,7 +130,7 @@ public static class Checks
     }
 
     /// <summary>Another program's message, ended so that a sentence can follow it.</summary>
-    internal static string Sentence(string message)
+    internal static string EndSentence(string message)
     {
         var trimmed = message.TrimEnd();
         return trimmed is [.., '.' or '!' or '?' or '…'] ? trimmed : $"{trimmed}.";

@@ -17,8 +17,8 @@ internal sealed class LateGroups : ICheck
         {
             var owner = owners.GetValueOrDefault(group.Lag.Group);
             // The group of a connector or query that does not run is late on purpose, or for a cause that has a finding of its own.
-            var late = owner is { Condition: not Condition.Running } ? null : Late(facts, group, owner);
-            if ((Astray(facts, group, owner) ?? late) is { } finding)
+            var late = owner is { Condition: not Condition.Running } ? null : CheckLag(facts, group, owner);
+            if ((CheckOffsetsInRange(facts, group, owner) ?? late) is { } finding)
             {
                 yield return finding with { About = group.Lag.Group, Subject = owner?.Subject ?? new(SubjectKind.Group, group.Lag.Group) };
             }
@@ -43,15 +43,15 @@ internal sealed class LateGroups : ICheck
         return false;
     }
 
-    private static Finding? Astray(Facts facts, GroupFacts group, GroupOwner? owner)
+    private static Finding? CheckOffsetsInRange(Facts facts, GroupFacts group, GroupOwner? owner)
     {
         var lag = group.Lag;
-        var describe = $"milena group describe {Checks.Word(lag.Group)}";
+        var describe = $"milena group describe {Checks.QuoteForShell(lag.Group)}";
         if (lag.Partitions.FirstOrDefault(partition => partition.Committed > partition.End) is { Partition: var beyond })
         {
             return new Finding(
                 Danger.Warning,
-                $"{NameOf(lag, owner)} has an offset beyond the end of {beyond.Topic}-{beyond.Partition}, and will skip records or read them again.",
+                $"{DescribeReader(lag, owner)} has an offset beyond the end of {beyond.Topic}-{beyond.Partition}, and will skip records or read them again.",
                 $"Stop its consumers, and reset its offsets to where they have to continue. To see the offsets: {describe}");
         }
 
@@ -64,10 +64,10 @@ internal sealed class LateGroups : ICheck
         }
 
         var missed = beforeLogStart.Partition;
-        var problem = $"{NameOf(lag, owner)} has missed records of {missed.Topic}-{missed.Partition}: they were deleted before it read them.";
+        var problem = $"{DescribeReader(lag, owner)} has missed records of {missed.Topic}-{missed.Partition}: they were deleted before it read them.";
         if (owner is null && group.Members == 0)
         {
-            return new Finding(Danger.Warning, problem, RemedyWithoutMembers(facts, lag.Group));
+            return new Finding(Danger.Warning, problem, DescribeEmptyGroupRemedy(facts, lag.Group));
         }
 
         return new Finding(
@@ -76,7 +76,7 @@ internal sealed class LateGroups : ICheck
             $"Raise the topic's retention, or give it more consumers. The alert ends with the next commit: {describe}");
     }
 
-    private static Finding? Late(Facts facts, GroupFacts group, GroupOwner? owner)
+    private static Finding? CheckLag(Facts facts, GroupFacts group, GroupOwner? owner)
     {
         var lag = group.Lag;
         if (DescribeExceededLimit(facts, lag, owner) is not { } excess)
@@ -84,8 +84,8 @@ internal sealed class LateGroups : ICheck
             return null;
         }
 
-        var name = NameOf(lag, owner);
-        var word = Checks.Word(lag.Group);
+        var name = DescribeReader(lag, owner);
+        var word = Checks.QuoteForShell(lag.Group);
         if (owner is not null)
         {
             return new(Danger.Warning, $"{name} has {excess}.", $"It needs more tasks or nodes if it does not catch up: milena group describe {word}");
@@ -96,7 +96,7 @@ internal sealed class LateGroups : ICheck
             return new(Danger.Warning, $"{name} has {excess}.", $"See whether its consumers run and keep up: milena group describe {word}");
         }
 
-        return new(Danger.Warning, $"{name} has no members, and {excess}.", RemedyWithoutMembers(facts, lag.Group));
+        return new(Danger.Warning, $"{name} has no members, and {excess}.", DescribeEmptyGroupRemedy(facts, lag.Group));
     }
 
     /// <summary>Names the limit and not the lag, so that the text stays the same while the problem lasts.</summary>
@@ -111,26 +111,26 @@ internal sealed class LateGroups : ICheck
         // A sink commits when it has written a whole file, which may rightly take hours.
         if (owner?.Subject.Kind != SubjectKind.Connector && limits.Age is { } maxAge && lag.Age(facts.At) > maxAge)
         {
-            return $"a time lag of more than {TextOf(maxAge)}";
+            return $"a time lag of more than {FormatAge(maxAge)}";
         }
 
         return null;
     }
 
-    private static string RemedyWithoutMembers(Facts facts, string group)
+    private static string DescribeEmptyGroupRemedy(Facts facts, string group)
     {
         if (SeemsOwned(facts, group))
         {
             return "By its name it belongs to a connector or query. Start the service that runs it.";
         }
 
-        return $"Start its consumers. {Deleting} If none will come back: milena group delete {Checks.Word(group)}";
+        return $"Start its consumers. {Deleting} If none will come back: milena group delete {Checks.QuoteForShell(group)}";
     }
 
-    private static string NameOf(GroupLag lag, GroupOwner? owner) =>
+    private static string DescribeReader(GroupLag lag, GroupOwner? owner) =>
         owner is { Subject: var (kind, name) } ? $"The {kind.ToString().ToLowerInvariant()} {name}" : $"The group {lag.Group}";
 
-    private static string TextOf(TimeSpan age)
+    private static string FormatAge(TimeSpan age)
     {
         var minutes = age.TotalMinutes;
         if (minutes >= 2 && double.IsInteger(minutes))

@@ -15,7 +15,7 @@ internal sealed class LeaderlessPartitions : ICheck
             return [];
         }
 
-        var finding = Of(
+        var finding = CreatePartitionFinding(
             Danger.Serious,
             "These partitions have no leader, and take and give no records",
             leaderless,
@@ -24,7 +24,7 @@ internal sealed class LeaderlessPartitions : ICheck
     }
 
     /// <summary>Names the partitions in order, since brokers list topics in any.</summary>
-    internal static Finding Of(Danger danger, string problem, IReadOnlyList<Symptom> symptoms, string remedy)
+    internal static Finding CreatePartitionFinding(Danger danger, string problem, IReadOnlyList<Symptom> symptoms, string remedy)
     {
         var partitions = symptoms.Select(symptom => symptom.Partition).OfType<TopicPartition>().Distinct();
         var ordered = partitions.OrderBy(partition => partition.Topic, StringComparer.Ordinal).ThenBy(partition => partition.Partition).ToList();
@@ -49,7 +49,7 @@ internal sealed class MissingReplicas : ICheck
             .ToLookup(entry => entry.IsUnderMinIsr, entry => entry.Symptom);
         if (symptomsByUnderMinIsr[true].ToList() is { Count: > 0 } underMinIsr)
         {
-            var finding = LeaderlessPartitions.Of(
+            var finding = LeaderlessPartitions.CreatePartitionFinding(
                 Danger.Serious,
                 "These partitions have fewer replicas in sync than min.insync.replicas, and refuse records",
                 underMinIsr,
@@ -59,7 +59,7 @@ internal sealed class MissingReplicas : ICheck
 
         if (symptomsByUnderMinIsr[false].ToList() is { Count: > 0 } underReplicated)
         {
-            yield return LeaderlessPartitions.Of(
+            yield return LeaderlessPartitions.CreatePartitionFinding(
                 Danger.Warning,
                 "These partitions lack replicas",
                 underReplicated,
@@ -108,7 +108,7 @@ internal sealed class SilentBrokers : ICheck
     public IEnumerable<Finding> Check(Facts facts) =>
         from broker in facts.Brokers
         where !broker.Responds || IsCutOffFromLiveQuorum(broker, facts)
-        select Of(broker) with
+        select CreateFinding(broker) with
         {
             About = $"{broker.Id}",
             Subject = Subject.Broker(broker.Id),
@@ -118,7 +118,7 @@ internal sealed class SilentBrokers : ICheck
     private static bool IsCutOffFromLiveQuorum(BrokerFacts broker, Facts facts) =>
         broker.IsCutOff && facts.Brokers.Any(other => other is { Responds: true, Report.QuorumLeader: >= 0 });
 
-    private static Finding Of(BrokerFacts broker) => broker switch
+    private static Finding CreateFinding(BrokerFacts broker) => broker switch
     {
         { IsFenced: true } => new(
             Danger.Serious,

@@ -28,8 +28,8 @@ internal sealed class HealthReader(AdminClient admin, Func<BrokerDescription, Ta
         // A topic that is deleted meanwhile is missing in the response.
         var described = await admin.DescribeTopicsAsync(listed.Select(topic => topic.Name), cancellation: cancellation).ConfigureAwait(false);
         var cluster = await DescribeClusterAsync(includeRights: false, cancellation).ConfigureAwait(false);
-        var facts = await ConfirmAsync(FactsOf(described.Values.Values), cluster, ReadWholeAsync, cancellation).ConfigureAwait(false);
-        var quorumLeader = facts.QuorumLeader ?? await QuorumLeaderAsync(cancellation).ConfigureAwait(false);
+        var facts = await AddBrokerFactsAsync(CreateTopicFacts(described.Values.Values), cluster, ReadBrokerWithAllReplicasAsync, cancellation).ConfigureAwait(false);
+        var quorumLeader = facts.QuorumLeader ?? await FindQuorumLeaderAsync(cancellation).ConfigureAwait(false);
         return facts with { QuorumLeader = quorumLeader };
     }
 
@@ -37,7 +37,7 @@ internal sealed class HealthReader(AdminClient admin, Func<BrokerDescription, Ta
     /// <exception cref="ClientException">The cluster does not respond, or refuses.</exception>
     public async Task<Facts> ReadAsync(IEnumerable<TopicDescription> topics, CancellationToken cancellation = default)
     {
-        var facts = FactsOf(topics);
+        var facts = CreateTopicFacts(topics);
         if (facts.Topics.Count == 0)
         {
             return facts;
@@ -56,10 +56,10 @@ internal sealed class HealthReader(AdminClient admin, Func<BrokerDescription, Ta
             cluster = cluster with { Brokers = [.. cluster.Brokers.Where(broker => partitionsByBroker.Contains(broker.Id))] };
         }
 
-        facts = await ConfirmAsync(facts, cluster, ReadOrProbeBrokerAsync, cancellation).ConfigureAwait(false);
+        facts = await AddBrokerFactsAsync(facts, cluster, ReadOrProbeBrokerAsync, cancellation).ConfigureAwait(false);
         if (facts.QuorumLeader is null && mayDescribe && facts.Brokers.Any(broker => broker.Responds))
         {
-            return facts with { QuorumLeader = await QuorumLeaderAsync(cancellation).ConfigureAwait(false) };
+            return facts with { QuorumLeader = await FindQuorumLeaderAsync(cancellation).ConfigureAwait(false) };
         }
 
         return facts;
@@ -75,7 +75,7 @@ internal sealed class HealthReader(AdminClient admin, Func<BrokerDescription, Ta
     {
         var cluster = await DescribeClusterAsync(includeRights: false, cancellation).ConfigureAwait(false);
         var wanted = cluster with { Brokers = [.. cluster.Brokers.Where(broker => ids.Count == 0 || ids.Contains(broker.Id))] };
-        return await ConfirmAsync(FactsOf([]), wanted, ReadWholeAsync, cancellation).ConfigureAwait(false);
+        return await AddBrokerFactsAsync(CreateTopicFacts([]), wanted, ReadBrokerWithAllReplicasAsync, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Whether the first broker that responds hears no quorum leader. False if the client may not ask, and for Kafka.</summary>
@@ -115,12 +115,12 @@ internal sealed class HealthReader(AdminClient admin, Func<BrokerDescription, Ta
         }
     }
 
-    private static Facts FactsOf(IEnumerable<TopicDescription> topics) =>
+    private static Facts CreateTopicFacts(IEnumerable<TopicDescription> topics) =>
         new() { At = DateTimeOffset.UtcNow, Topics = [.. topics.Select(topic => new TopicFacts(topic, ReadOnlyDictionary<string, string>.Empty))] };
 
-    private Task<BrokerFacts> ReadWholeAsync(int id, CancellationToken deadline) => _brokers.ReadAsync(id, sized: null, deadline);
+    private Task<BrokerFacts> ReadBrokerWithAllReplicasAsync(int id, CancellationToken deadline) => _brokers.ReadAsync(id, sized: null, deadline);
 
-    private async Task<Facts> ConfirmAsync(Facts facts, ClusterDescription cluster, BrokerRequest request, CancellationToken cancellation)
+    private async Task<Facts> AddBrokerFactsAsync(Facts facts, ClusterDescription cluster, BrokerRequest request, CancellationToken cancellation)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         deadline.CancelAfter(_timeout);
@@ -180,7 +180,7 @@ internal sealed class HealthReader(AdminClient admin, Func<BrokerDescription, Ta
 
     /// <summary>For brokers that do not report the leader themselves, such as Kafka's.</summary>
     /// <returns>-1 if no leader is found within <see cref="_timeout"/>; null if the cluster does not report it to this client.</returns>
-    private async Task<int?> QuorumLeaderAsync(CancellationToken cancellation)
+    private async Task<int?> FindQuorumLeaderAsync(CancellationToken cancellation)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         deadline.CancelAfter(_timeout);

@@ -6,22 +6,22 @@ namespace Milena.Operations.Diagnostics;
 internal sealed class OpenFiles : ICheck
 {
     /// <summary>Each partition needs several files, and each connection one. Kafka's manual recommends this limit.</summary>
-    private const long Enough = 100_000;
+    private const long RecommendedLimit = 100_000;
 
-    private const long Few = 4096;
+    private const long CriticalLimit = 4096;
 
     public IEnumerable<Finding> Check(Facts facts)
     {
-        if (facts.Machine?.OpenFiles is not { } limit || limit >= Enough)
+        if (facts.Machine?.OpenFiles is not { } limit || limit >= RecommendedLimit)
         {
             return [];
         }
 
-        var danger = limit < Few ? Danger.Serious : Danger.Warning;
+        var danger = limit < CriticalLimit ? Danger.Serious : Danger.Warning;
         var finding = new Finding(
             danger,
             $"A process may have {limit} files open. A broker that needs more cannot write.",
-            $"Raise the limit to {Enough}: LimitNOFILE in a systemd unit, 'ulimit -n' in a shell.");
+            $"Raise the limit to {RecommendedLimit}: LimitNOFILE in a systemd unit, 'ulimit -n' in a shell.");
         return [finding];
     }
 }
@@ -41,7 +41,7 @@ internal sealed class RefusedRecords : ICheck
         {
             About = $"{broker.Id} {directory.Path}",
             Subject = Subject.Broker(broker.Id),
-            Symptoms = [new(SymptomKind.DiskFull, broker.Id, directory.Path), .. Refusing(facts, broker, directory)],
+            Symptoms = [new(SymptomKind.DiskFull, broker.Id, directory.Path), .. FindRefusingPartitions(facts, broker, directory)],
         };
 
     private static bool IsFull(BrokerFacts broker, DirectoryFacts directory)
@@ -67,7 +67,7 @@ internal sealed class RefusedRecords : ICheck
     }
 
     /// <summary>Only leaders refuse, and the reserve is kept for the brokers' own topics.</summary>
-    private static IEnumerable<Symptom> Refusing(Facts facts, BrokerFacts broker, DirectoryFacts directory) => facts.Partitions()
+    private static IEnumerable<Symptom> FindRefusingPartitions(Facts facts, BrokerFacts broker, DirectoryFacts directory) => facts.Partitions()
         .Where(partition => partition.State.Leader == broker.Id && !partition.Topic.Topic.IsInternal)
         .Select(partition => partition.Name)
         .Intersect(directory.Replicas.Where(replica => !replica.IsFuture).Select(replica => replica.Partition))
@@ -164,11 +164,11 @@ internal sealed class FileSystems : ICheck
 
 internal sealed class FreeMemory : ICheck
 {
-    private const double Little = 0.1;
+    private const double MinAvailableShare = 0.1;
 
     public IEnumerable<Finding> Check(Facts facts)
     {
-        if (facts.Machine is not { MemoryBytes: { } total and > 0, AvailableBytes: { } free } || free >= total * Little)
+        if (facts.Machine is not { MemoryBytes: { } total and > 0, AvailableBytes: { } free } || free >= total * MinAvailableShare)
         {
             return [];
         }

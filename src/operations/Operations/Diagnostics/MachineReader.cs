@@ -10,13 +10,13 @@ public static class MachineReader
     /// <exception cref="DirectoryNotFoundException">There is no such directory.</exception>
     public static MachineFacts Read(string? data) => new(
         // The limit of this process: a node of the same user and service manager has the same.
-        Find("/proc/self/limits", "Max open files", word: 3),
-        Find("/proc/meminfo", "MemTotal:", word: 1) * 1024,
-        Find("/proc/meminfo", "MemAvailable:", word: 1) * 1024,
-        HugePagesOf("/sys/kernel/mm/transparent_hugepage/enabled"),
-        data is null ? null : VolumeOf(data));
+        ReadNumber("/proc/self/limits", "Max open files", word: 3),
+        ReadNumber("/proc/meminfo", "MemTotal:", word: 1) * 1024,
+        ReadNumber("/proc/meminfo", "MemAvailable:", word: 1) * 1024,
+        ReadHugePagesMode("/sys/kernel/mm/transparent_hugepage/enabled"),
+        data is null ? null : ReadVolume(data));
 
-    private static VolumeFacts VolumeOf(string directory)
+    private static VolumeFacts ReadVolume(string directory)
     {
         var path = Path.GetFullPath(directory);
         if (!Directory.Exists(path))
@@ -37,7 +37,7 @@ public static class MachineReader
     }
 
     /// <returns>Null where the system has no such file or line, or no number there, such as <c>unlimited</c>.</returns>
-    private static long? Find(string file, string linePrefix, int word)
+    private static long? ReadNumber(string file, string linePrefix, int word)
     {
         if (!File.Exists(file))
         {
@@ -50,6 +50,6 @@ public static class MachineReader
     }
 
     /// <summary>The choice in brackets of <c>always [madvise] never</c>.</summary>
-    private static string? HugePagesOf(string file) =>
+    private static string? ReadHugePagesMode(string file) =>
         File.Exists(file) && File.ReadAllText(file).Split('[', ']') is [_, var chosen, ..] ? chosen : null;
 }

@@ -9,25 +9,25 @@ namespace Milena.Operations.Diagnostics;
 internal sealed class HeldUpMirrors : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts) => facts.Mirrors.Items.SelectMany(mirror =>
-        new[] { Stopped(mirror), Late(mirror, facts) }.OfType<Finding>().Select(finding => Of(mirror, finding)));
+        new[] { CheckStoppedPartitions(mirror), CheckLag(mirror, facts) }.OfType<Finding>().Select(finding => WithMirrorSubject(mirror, finding)));
 
     /// <summary>The finding, with the mirror as its subject.</summary>
-    internal static Finding Of(MirrorStatus mirror, Finding finding) =>
+    internal static Finding WithMirrorSubject(MirrorStatus mirror, Finding finding) =>
         finding with { About = $"{mirror.Name} {finding.About}", Subject = new(SubjectKind.Mirror, mirror.Name) };
 
-    internal static string StatusOf(MirrorStatus mirror) => $"milena mirror status {Checks.Word(mirror.Name)}";
+    internal static string FormatStatusCommand(MirrorStatus mirror) => $"milena mirror status {Checks.QuoteForShell(mirror.Name)}";
 
-    internal static bool GetsNothing(MirrorStatus mirror) =>
-        Fetched(mirror).Any() && Fetched(mirror).All(topic => topic.Stopped().Count == topic.Description.PartitionCount);
+    internal static bool HasStoppedEntirely(MirrorStatus mirror) =>
+        GetFetchedTopics(mirror).Any() && GetFetchedTopics(mirror).All(topic => topic.Stopped().Count == topic.Description.PartitionCount);
 
-    private static IEnumerable<MirrorTopicStatus> Fetched(MirrorStatus mirror) => mirror.Topics
+    private static IEnumerable<MirrorTopicStatus> GetFetchedTopics(MirrorStatus mirror) => mirror.Topics
         .Where(topic => topic.IsFromSource() && !topic.Description.IsPaused)
         .OrderBy(topic => topic.Name, StringComparer.Ordinal);
 
     // One id for both sentences: when a source goes away, its partitions fail one after the other.
-    private static Finding? Stopped(MirrorStatus mirror)
+    private static Finding? CheckStoppedPartitions(MirrorStatus mirror)
     {
-        var stopped = Fetched(mirror)
+        var stopped = GetFetchedTopics(mirror)
             .SelectMany(topic => topic.Stopped().Select(partition => (Name: new TopicPartition(topic.Name, partition.Partition), partition.Error)))
             .ToList();
         if (stopped.Count == 0)
@@ -36,30 +36,30 @@ internal sealed class HeldUpMirrors : ICheck
         }
 
         var first = stopped[0].Name;
-        var reason = Checks.Sentence(stopped[0].Error!);
+        var reason = Checks.EndSentence(stopped[0].Error!);
         string problem;
         string remedy;
-        if (GetsNothing(mirror))
+        if (HasStoppedEntirely(mirror))
         {
             problem = $"The mirror {mirror.Name} gets no records from its source {mirror.Source}: {reason}";
             remedy = "If the source is away, bring it back, and the mirror continues by itself. If it is lost, cut over with --now. "
-                + $"To see what is missing: {StatusOf(mirror)}";
+                + $"To see what is missing: {FormatStatusCommand(mirror)}";
         }
         else
         {
             var names = Checks.Names(stopped.ConvertAll(entry => $"{entry.Name.Topic}-{entry.Name.Partition}"));
             problem = $"These partitions of the mirror {mirror.Name} get no records: "
                 + $"{names}. {first.Topic}-{first.Partition}: {reason}";
-            remedy = $"Fix what the error names. To see the error of each: milena mirror status --partitions {Checks.Word(mirror.Name)}";
+            remedy = $"Fix what the error names. To see the error of each: milena mirror status --partitions {Checks.QuoteForShell(mirror.Name)}";
         }
 
         return new Finding(Danger.Serious, problem, remedy) { About = "stopped" };
     }
 
     // The figures stay out of the sentence, so that it stays the same while the problem lasts.
-    private static Finding? Late(MirrorStatus mirror, Facts facts)
+    private static Finding? CheckLag(MirrorStatus mirror, Facts facts)
     {
-        var late = Fetched(mirror)
+        var late = GetFetchedTopics(mirror)
             .Where(topic => topic.Stopped().Count == 0 && IsOverLagLimits(topic, facts))
             .Select(topic => topic.Name)
             .ToList();
@@ -71,7 +71,7 @@ internal sealed class HeldUpMirrors : ICheck
         return new Finding(
             Danger.Warning,
             $"The mirror {mirror.Name} lags far behind its source with these topics: {Checks.Names(late)}.",
-            $"A first copy takes its time. If the mirror does not catch up, raise its --max-rate or the source's quota: {StatusOf(mirror)}")
+            $"A first copy takes its time. If the mirror does not catch up, raise its --max-rate or the source's quota: {FormatStatusCommand(mirror)}")
         { About = "late" };
     }
 
@@ -100,27 +100,27 @@ internal sealed class IncompleteMirrors : ICheck
         from mirror in facts.Mirrors.Items
         where !mirror.Description.IsPaused
         from round in mirror.Rounds
-        from finding in new[] { Failed(mirror, round), Noted(mirror, round) }.OfType<Finding>()
-        select HeldUpMirrors.Of(mirror, finding);
+        from finding in new[] { CheckRoundError(mirror, round), CheckRoundWarnings(mirror, round) }.OfType<Finding>()
+        select HeldUpMirrors.WithMirrorSubject(mirror, finding);
 
-    private static Finding? Failed(MirrorStatus mirror, MirrorRound round)
+    private static Finding? CheckRoundError(MirrorStatus mirror, MirrorRound round)
     {
         // An unreachable source fails every round, and has its own finding. After the last cutover it may be gone on purpose.
-        if (round.Error is not { } error || HeldUpMirrors.GetsNothing(mirror) || IsOver(mirror))
+        if (round.Error is not { } error || HeldUpMirrors.HasStoppedEntirely(mirror) || IsCutoverComplete(mirror))
         {
             return null;
         }
 
         return new Finding(
             Danger.Warning,
-            $"The mirror {mirror.Name} fails in its work on {round.Kind}: {Checks.Sentence(error)}",
-            $"It tries again by itself. To see since when it fails: {HeldUpMirrors.StatusOf(mirror)}")
+            $"The mirror {mirror.Name} fails in its work on {round.Kind}: {Checks.EndSentence(error)}",
+            $"It tries again by itself. To see since when it fails: {HeldUpMirrors.FormatStatusCommand(mirror)}")
         { About = round.Kind };
     }
 
-    private static bool IsOver(MirrorStatus mirror) => mirror.Topics.Count > 0 && mirror.Topics.All(topic => topic.State == MirrorState.Switched);
+    private static bool IsCutoverComplete(MirrorStatus mirror) => mirror.Topics.Count > 0 && mirror.Topics.All(topic => topic.State == MirrorState.Switched);
 
-    private static Finding? Noted(MirrorStatus mirror, MirrorRound round)
+    private static Finding? CheckRoundWarnings(MirrorStatus mirror, MirrorRound round)
     {
         var warnings = round.Notes.Where(note => note.IsWarning).OrderBy(note => note.Subject, StringComparer.Ordinal).ToList();
         if (warnings is not [var first, .. var others])
@@ -131,13 +131,13 @@ internal sealed class IncompleteMirrors : ICheck
         // A warning that makes a topic fail means that records do not arrive.
         var failsTopic = mirror.Topics.Any(topic => topic.Health == MirrorHealth.Failing && topic.Problem == first.Text);
         var danger = failsTopic ? Danger.Serious : Danger.Warning;
-        var problem = $"The mirror {mirror.Name} warns of {first.Subject}: {Checks.Sentence(first.Text)}";
+        var problem = $"The mirror {mirror.Name} warns of {first.Subject}: {Checks.EndSentence(first.Text)}";
         if (others.Count > 0)
         {
             problem += $" It also warns of {Checks.Names(others.ConvertAll(note => note.Subject))}.";
         }
 
-        return new Finding(danger, problem, $"To see all of its notes: {HeldUpMirrors.StatusOf(mirror)}")
+        return new Finding(danger, problem, $"To see all of its notes: {HeldUpMirrors.FormatStatusCommand(mirror)}")
         {
             About = $"{round.Kind} notes",
         };

@@ -13,23 +13,23 @@ internal sealed class OverdueSchedules : ICheck
         .SelectMany(broker => broker.Report?.StalledSchedules ?? [])
         .Where(partition => partition.Stall > MaxStall)
         .GroupBy(partition => partition.Topic)
-        .Select(topic => Of(topic.Key, [.. topic.OrderByDescending(partition => partition.Stall).DistinctBy(partition => partition.Partition)]));
+        .Select(topic => CreateFinding(topic.Key, [.. topic.OrderByDescending(partition => partition.Stall).DistinctBy(partition => partition.Partition)]));
 
-    private static Finding Of(string topic, List<ScheduleFacts> partitions)
+    private static Finding CreateFinding(string topic, List<ScheduleFacts> partitions)
     {
         var problem = DescribeStall(topic, partitions);
         var reason = partitions.Select(partition => partition.Problem).FirstOrDefault(text => text is not null);
         var remedy = "End the transaction that is open in the topic, if there is one. Otherwise the broker is overloaded.";
         if (reason is not null)
         {
-            problem = $"{problem} {Checks.Sentence(reason)}";
+            problem = $"{problem} {Checks.EndSentence(reason)}";
             remedy = "Remove that cause, and deliveries continue by themselves.";
         }
 
         return new Finding(
             Danger.Warning,
             problem,
-            $"{remedy} To see the records: milena topic schedules {Checks.Word(topic)}")
+            $"{remedy} To see the records: milena topic schedules {Checks.QuoteForShell(topic)}")
         {
             About = topic,
             Subject = new(SubjectKind.Topic, topic),

@@ -4,11 +4,11 @@ namespace Milena.Operations.Diagnostics;
 
 internal sealed class SingleCopies : ICheck
 {
-    private const int Copies = 3;
+    private const int RecommendedReplicas = 3;
 
     public IEnumerable<Finding> Check(Facts facts)
     {
-        if (facts.Brokers.Count < Copies)
+        if (facts.Brokers.Count < RecommendedReplicas)
         {
             return [];
         }
@@ -24,7 +24,7 @@ internal sealed class SingleCopies : ICheck
             $"These topics have one replica in a cluster of {facts.Brokers.Count} brokers, and lose their records with a disk: "
                 + $"{Checks.Names(names)}.",
             "Give them more: milena partition reassign TOPIC --brokers "
-                + $"{string.Join(',', facts.Brokers.Take(Copies).Select(broker => broker.Id))} --replicas {Copies}")];
+                + $"{string.Join(',', facts.Brokers.Take(RecommendedReplicas).Select(broker => broker.Id))} --replicas {RecommendedReplicas}")];
     }
 }
 

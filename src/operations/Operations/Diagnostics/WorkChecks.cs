@@ -12,19 +12,19 @@ public sealed class FailedConnectors : ICheck
     public static Finding? Of(ConnectorFacts connector)
     {
         var name = connector.Name;
-        var quotedName = Checks.Word(connector.Name);
+        var quotedName = Checks.QuoteForShell(connector.Name);
         var finding = connector.Condition switch
         {
             Condition.Failed => new Finding(
                 Danger.Serious,
-                $"The connector {name} has failed: {Checks.Sentence(connector.Reason ?? "its worker does not say why")}",
+                $"The connector {name} has failed: {Checks.EndSentence(connector.Reason ?? "its worker does not say why")}",
                 $"Fix its settings or the other system. It then restarts by itself, or at once with: milena connect restart {quotedName}"),
             Condition.Retrying => new Finding(
                 Danger.Serious,
                 string.Create(
                     CultureInfo.InvariantCulture,
                     $"The connector {name} is retrying since {connector.Since?.UtcDateTime:yyyy-MM-dd HH:mm} UTC: ")
-                    + Checks.Sentence(connector.Reason!),
+                    + Checks.EndSentence(connector.Reason!),
                 $"Bring back what it waits for, and it continues by itself. To see its settings: milena connect config {quotedName}"),
             Condition.Unassigned or Condition.Restarting => new Finding(
                 Danger.Warning,
@@ -49,7 +49,7 @@ internal sealed class FailedQueries : ICheck
         select new Finding(
             Danger.Serious,
             $"The query {query.Id} has failed.",
-            $"It tries again by itself, or at once after PAUSE and RESUME. To see why it fails: milena sql -e {Checks.Word($"EXPLAIN {query.Id};")}")
+            $"It tries again by itself, or at once after PAUSE and RESUME. To see why it fails: milena sql -e {Checks.QuoteForShell($"EXPLAIN {query.Id};")}")
         { About = query.Id, Subject = new(SubjectKind.Query, query.Id) };
 }
 
@@ -63,7 +63,7 @@ internal sealed class StalledQueries : ICheck
             Danger.Warning,
             $"The query {query.Id} has records to read, and makes no progress.",
             "It may wait for a quota, a function, its state, or with max.task.idle.ms for a record of another input. "
-                + $"To see its offsets and settings: milena sql -e {Checks.Word($"EXPLAIN {query.Id};")}")
+                + $"To see its offsets and settings: milena sql -e {Checks.QuoteForShell($"EXPLAIN {query.Id};")}")
         { About = query.Id, Subject = new(SubjectKind.Query, query.Id) };
 }
 
@@ -81,19 +81,19 @@ internal sealed class SilentServices : ICheck
         where service.Problem is not null
         select new Finding(
             Danger.Warning,
-            $"{service.What} cannot be looked at: {Checks.Sentence(service.Problem)}",
+            $"{service.What} cannot be looked at: {Checks.EndSentence(service.Problem)}",
             "Start the node that serves them, or read its log.")
         { About = service.What };
 }
 
 internal sealed class ExpiringCertificates : ICheck
 {
-    private static readonly TimeSpan Soon = TimeSpan.FromDays(14), Day = TimeSpan.FromDays(1);
+    private static readonly TimeSpan WarningPeriod = TimeSpan.FromDays(14), Day = TimeSpan.FromDays(1);
 
     public IEnumerable<Finding> Check(Facts facts) =>
         from broker in facts.Brokers
         from certificate in broker.Report?.Certificates ?? []
-        where certificate.End - facts.At < Soon
+        where certificate.End - facts.At < WarningPeriod
         select CreateFinding(broker, certificate, facts.At);
 
     private static Finding CreateFinding(BrokerFacts broker, CertificateFacts certificate, DateTimeOffset now)

@@ -19,7 +19,7 @@ public sealed record Listing<T>(IReadOnlyList<T> Items, string? Problem = null)
 /// <param name="Group">Null for a source.</param>
 public sealed record ConnectorFacts(string Name, Condition Condition, string? Reason = null, DateTimeOffset? Since = null, string? Group = null)
 {
-    private const int MaxReason = 500;
+    private const int MaxReasonLength = 500;
 
     /// <summary>Of the task that drops the largest share of its records; null if none has dropped any.</summary>
     public DropReport? Dropped { get; init; }
@@ -36,12 +36,12 @@ public sealed record ConnectorFacts(string Name, Condition Condition, string? Re
 
     private static string? TruncateReason(string? reason)
     {
-        if (reason is null || reason.Length <= MaxReason)
+        if (reason is null || reason.Length <= MaxReasonLength)
         {
             return reason;
         }
 
-        var length = char.IsHighSurrogate(reason[MaxReason - 1]) ? MaxReason - 1 : MaxReason;
+        var length = char.IsHighSurrogate(reason[MaxReasonLength - 1]) ? MaxReasonLength - 1 : MaxReasonLength;
         return $"{reason[..length]}…";
     }
 }
@@ -55,13 +55,13 @@ public sealed record QueryFacts(string Id, Condition Condition, string? Group = 
     /// <summary>Whether it has records to read, and has long committed none.</summary>
     public bool IsStalled { get; init; }
 
-    public static QueryFacts Of(CatalogQuery query) => new(query.Id, ConditionOf(query), query.Group)
+    public static QueryFacts Of(CatalogQuery query) => new(query.Id, GetCondition(query), query.Group)
     {
         Dropped = query.Dropped,
         IsStalled = query.State == "STALLED",
     };
 
-    private static Condition ConditionOf(CatalogQuery query) => query switch
+    private static Condition GetCondition(CatalogQuery query) => query switch
     {
         { HasFailed: true } => Condition.Failed,
         { State: "PAUSED" } => Condition.Paused,

@@ -7,7 +7,7 @@ namespace Milena.Operations.Flow;
 public sealed record FlowConnector(ConnectorStatus Status, IReadOnlyList<string> Topics)
 {
     /// <summary>Each connector is asked for its topics, a few at a time.</summary>
-    private const int AtOnce = 8;
+    private const int MaxParallelRequests = 8;
 
     public string Name => Status.Name;
 
@@ -20,7 +20,7 @@ public sealed record FlowConnector(ConnectorStatus Status, IReadOnlyList<string>
         var worker = new ConnectorAdministration(http, connect);
         var statuses = await worker.ListAsync(cancellation).ConfigureAwait(false);
         var connectors = new FlowConnector?[statuses.Count];
-        var options = new ParallelOptions { MaxDegreeOfParallelism = AtOnce, CancellationToken = cancellation };
+        var options = new ParallelOptions { MaxDegreeOfParallelism = MaxParallelRequests, CancellationToken = cancellation };
         await Parallel.ForAsync(0, statuses.Count, options, async (index, stop) =>
         {
             try

@@ -24,7 +24,7 @@ public sealed record FlowLayout(IReadOnlyList<PlacedBox> Boxes, IReadOnlyList<Pl
     /// <param name="widthOf">The width that a box needs for its texts. All boxes of a column get that of the widest.</param>
     public static FlowLayout Of(FlowMap map, Func<FlowBox, double> widthOf)
     {
-        var parts = map.Parts().Select(part => (part.Boxes, Graph: new LayeredGraph(part))).ToList();
+        var parts = map.GetConnectedParts().Select(part => (part.Boxes, Graph: new LayeredGraph(part))).ToList();
         var widths = parts.SelectMany(part => part.Boxes.Select((box, node) => (Column: part.Graph.ColumnOf(node), Width: widthOf(box))))
             .ToLookup(box => box.Column, box => box.Width);
         var columns = new List<(double X, double Width)>();
@@ -53,14 +53,14 @@ public sealed record FlowLayout(IReadOnlyList<PlacedBox> Boxes, IReadOnlyList<Pl
                 boxes.Add(new PlacedBox(partBoxes[node], column.X, middles[node] - (BoxHeight / 2), column.Width));
             }
 
-            lines.AddRange(graph.Ways.Select(way => new PlacedLine(way.Line, PointsOf(graph, way, columns, middles))));
+            lines.AddRange(graph.Ways.Select(way => new PlacedLine(way.Line, ComputeLinePoints(graph, way, columns, middles))));
             bottom = Math.Max(middles.Take(partBoxes.Count).Max() + (BoxHeight / 2), middles.Max());
         }
 
         return new FlowLayout(boxes, lines, Math.Max(0, right), Math.Max(0, bottom));
     }
 
-    private static List<(double X, double Y)> PointsOf(
+    private static List<(double X, double Y)> ComputeLinePoints(
         LayeredGraph graph, LayeredGraph.Way way, List<(double X, double Width)> columns, double[] middles)
     {
         var points = new List<(double X, double Y)>();

@@ -79,9 +79,9 @@ public sealed record FlowMap(IReadOnlyList<FlowBox> Boxes, IReadOnlyList<FlowLin
     /// <summary>One box, with everything that its records come from or go to.</summary>
     public FlowMap Around(string id)
     {
-        var found = new HashSet<string>(Follow(id, Lines.ToLookup(line => line.From, line => line.To)));
-        found.UnionWith(Follow(id, Lines.ToLookup(line => line.To, line => line.From)));
-        return Of(found);
+        var found = new HashSet<string>(FindReachable(id, Lines.ToLookup(line => line.From, line => line.To)));
+        found.UnionWith(FindReachable(id, Lines.ToLookup(line => line.To, line => line.From)));
+        return SelectBoxes(found);
     }
 
     /// <summary>The boxes whose names contain a string, and their neighbours.</summary>
@@ -117,7 +117,7 @@ public sealed record FlowMap(IReadOnlyList<FlowBox> Boxes, IReadOnlyList<FlowLin
     }
 
     /// <summary>Limits the number of boxes. Keeps those that fail first, then those with the greatest lags and rates.</summary>
-    public FlowMap Cut(int max) => Of(
+    public FlowMap Cut(int max) => SelectBoxes(
     [
         .. Boxes.OrderBy(box => box.Condition)
             .ThenByDescending(box => (box.IsBehind, box.Lag ?? 0, box.RecordsPerSecond ?? 0))
@@ -126,7 +126,7 @@ public sealed record FlowMap(IReadOnlyList<FlowBox> Boxes, IReadOnlyList<FlowLin
     ]);
 
     /// <summary>The parts that no line connects, the worst first.</summary>
-    internal IEnumerable<FlowMap> Parts()
+    internal IEnumerable<FlowMap> GetConnectedParts()
     {
         var neighbours = Lines.Concat(Lines.Select(line => new FlowLine(line.To, line.From))).ToLookup(line => line.From, line => line.To);
         var seen = new HashSet<string>();
@@ -142,9 +142,9 @@ public sealed record FlowMap(IReadOnlyList<FlowBox> Boxes, IReadOnlyList<FlowLin
         };
         foreach (var box in worstFirst.Boxes.Where(box => !seen.Contains(box.Id)))
         {
-            var part = Follow(box.Id, neighbours);
+            var part = FindReachable(box.Id, neighbours);
             seen.UnionWith(part);
-            yield return worstFirst.Of(part);
+            yield return worstFirst.SelectBoxes(part);
         }
     }
 
@@ -152,13 +152,13 @@ public sealed record FlowMap(IReadOnlyList<FlowBox> Boxes, IReadOnlyList<FlowLin
     {
         var found = Boxes.Where(isWanted).Select(box => box.Id).ToHashSet();
         var neighbours = Lines.Where(line => found.Contains(line.From) || found.Contains(line.To)).SelectMany(line => new[] { line.From, line.To });
-        return Of([.. found, .. neighbours]);
+        return SelectBoxes([.. found, .. neighbours]);
     }
 
-    private FlowMap Of(HashSet<string> ids) =>
+    private FlowMap SelectBoxes(HashSet<string> ids) =>
         new([.. Boxes.Where(box => ids.Contains(box.Id))], [.. Lines.Where(line => ids.Contains(line.From) && ids.Contains(line.To))]);
 
-    private static HashSet<string> Follow(string start, ILookup<string, string> next)
+    private static HashSet<string> FindReachable(string start, ILookup<string, string> next)
     {
         var seen = new HashSet<string> { start };
         var pending = new Stack<string>([start]);

@@ -13,7 +13,7 @@ public sealed record FlowProducer(string? TransactionalId, long? Id, IReadOnlyLi
     private const int MaxPartitions = 1000;
 
     /// <summary>Brokers remember producers for a day. A producer counts as active if it wrote within this time of the latest write.</summary>
-    private static readonly TimeSpan Pause = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan MaxIdleTime = TimeSpan.FromMinutes(5);
 
     /// <param name="topics">The topics that no connector or query writes.</param>
     public static async Task<IReadOnlyList<FlowProducer>> ListAsync(
@@ -31,8 +31,8 @@ public sealed record FlowProducer(string? TransactionalId, long? Id, IReadOnlyLi
         // Partitions that do not respond now have no producers to show.
         var described = (await admin.DescribeProducersAsync(partitions, cancellation).ConfigureAwait(false)).Values;
         var writers = described.GroupBy(pair => pair.Key.Topic)
-            .ToDictionary(topic => topic.Key, topic => ActiveAmong([.. topic.SelectMany(pair => pair.Value)]));
-        var names = writers.Values.Any(ids => ids.Count > 0) ? await NamesAsync(admin, cancellation).ConfigureAwait(false) : [];
+            .ToDictionary(topic => topic.Key, topic => FindActiveProducerIds([.. topic.SelectMany(pair => pair.Value)]));
+        var names = writers.Values.Any(ids => ids.Count > 0) ? await ReadTransactionalIdsAsync(admin, cancellation).ConfigureAwait(false) : [];
         var idempotentProducers = writers.SelectMany(topic => topic.Value.Select(id => (Id: id, Topic: topic.Key)))
             .GroupBy(entry => entry.Id, entry => entry.Topic)
             .Select(group => new FlowProducer(names.GetValueOrDefault(group.Key), group.Key, [.. group.Order(StringComparer.Ordinal)]));
@@ -41,13 +41,13 @@ public sealed record FlowProducer(string? TransactionalId, long? Id, IReadOnlyLi
         return [.. idempotentProducers, .. otherProducers];
     }
 
-    private static HashSet<long> ActiveAmong(IReadOnlyList<ProducerState> producers)
+    private static HashSet<long> FindActiveProducerIds(IReadOnlyList<ProducerState> producers)
     {
         var newest = producers.Max(producer => producer.LastTimestamp);
-        return [.. producers.Where(producer => producer.LastTimestamp >= newest - Pause).Select(producer => producer.ProducerId)];
+        return [.. producers.Where(producer => producer.LastTimestamp >= newest - MaxIdleTime).Select(producer => producer.ProducerId)];
     }
 
-    private static async Task<Dictionary<long, string>> NamesAsync(AdminClient admin, CancellationToken cancellation)
+    private static async Task<Dictionary<long, string>> ReadTransactionalIdsAsync(AdminClient admin, CancellationToken cancellation)
     {
         try
         {

@@ -30,8 +30,8 @@ public sealed record FlowSnapshot(
     public static IReadOnlyList<string> TopicsOfWorkers { get; } = ["connect-configs", "connect-offsets", "connect-status"];
 
     /// <summary>Consumers commit every few seconds and sinks once a minute, so even readers that keep up show a lag of this many seconds.</summary>
-    private const double SecondsOfCommits = 10;
-    private const double SecondsOfSinks = 75;
+    private const double NormalConsumerLagSeconds = 10;
+    private const double NormalSinkLagSeconds = 75;
 
     private static readonly TimeSpan MirrorTimeout = TimeSpan.FromSeconds(10);
 
@@ -56,7 +56,7 @@ public sealed record FlowSnapshot(
         };
         var serviceTopics = snapshot.Connectors.Where(connector => !connector.IsSink)
             .SelectMany(connector => connector.Topics)
-            .Concat(snapshot.Sql.Queries.SelectMany(query => snapshot.TopicsOf(query.Writes)))
+            .Concat(snapshot.Sql.Queries.SelectMany(query => snapshot.ResolveTopics(query.Writes)))
             .Concat(snapshot.Mirrors.SelectMany(mirror => mirror.Topics).Where(topic => !topic.IsWritable()).Select(topic => topic.Name))
             .Concat(TopicsOfWorkers)
             .ToHashSet();
@@ -74,7 +74,7 @@ public sealed record FlowSnapshot(
         var rates = Topics.ToDictionary(topic => topic.Name, topic => topic.RecordsPerSecond);
         foreach (var mirror in Mirrors)
         {
-            var box = BoxOf(mirror);
+            var box = CreateMirrorBox(mirror);
             boxes.Add(box.Id, box);
             AddOutputLines(box, mirror.Topics.Where(topic => topic.IsFromSource()).Select(topic => topic.Name));
             lines.UnionWith(mirror.Topics.Where(topic => topic.State is MirrorState.Returning or MirrorState.HandingBack)
@@ -118,8 +118,8 @@ public sealed record FlowSnapshot(
                 Condition = QueryFacts.Of(query).Condition,
                 Reason = query.HasFailed ? query.Failure?.Message : query.Reason,
             };
-            AddReader(box, query.Group, TopicsOf(query.Reads));
-            AddOutputLines(box, TopicsOf(query.Writes));
+            AddReader(box, query.Group, ResolveTopics(query.Reads));
+            AddOutputLines(box, ResolveTopics(query.Writes));
         }
 
         foreach (var group in Groups.Where(group => !groupsWithBox.Contains(group.Id) && Lags.GetValueOrDefault(group.Id) is { Partitions.Count: > 0 }))
@@ -145,7 +145,7 @@ public sealed record FlowSnapshot(
             var inputTopics = topics.ToList();
             // Null while a rate is unknown. The reader then does not count as behind.
             var perSecond = inputTopics.Select(topic => rates.GetValueOrDefault(topic)).Aggregate((double?)0, (sum, rate) => sum + rate);
-            var normalLagSeconds = reader.Kind == FlowKind.Connector ? SecondsOfSinks : SecondsOfCommits;
+            var normalLagSeconds = reader.Kind == FlowKind.Connector ? NormalSinkLagSeconds : NormalConsumerLagSeconds;
             boxes.Add(reader.Id, reader with { Lag = lag, IsBehind = lag > perSecond * normalLagSeconds });
             groupsWithBox.Add(group ?? "");
             lines.UnionWith(inputTopics.Select(topic => new FlowLine(AddTopicBox(topic), reader.Id)));
@@ -154,7 +154,7 @@ public sealed record FlowSnapshot(
         void AddOutputLines(FlowBox writer, IEnumerable<string> topics) => lines.UnionWith(topics.Select(topic => new FlowLine(writer.Id, AddTopicBox(topic))));
     }
 
-    private static FlowBox BoxOf(MirrorStatus mirror)
+    private static FlowBox CreateMirrorBox(MirrorStatus mirror)
     {
         var showsHealth = mirror.Health
             is MirrorHealth.Switched or MirrorHealth.Returning or MirrorHealth.Switching or MirrorHealth.Unknown;
@@ -176,7 +176,7 @@ public sealed record FlowSnapshot(
     }
 
     /// <param name="sources">Streams and tables.</param>
-    private IEnumerable<string> TopicsOf(IEnumerable<string> sources)
+    private IEnumerable<string> ResolveTopics(IEnumerable<string> sources)
     {
         var topics = Sql.Sources.ToDictionary(source => source.Name, source => source.Topic);
         return sources.Select(source => topics.GetValueOrDefault(source, source));

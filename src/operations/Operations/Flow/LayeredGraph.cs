@@ -3,17 +3,17 @@ namespace Milena.Operations.Flow;
 /// <summary>Arranges boxes in columns. Where a line crosses a column, a dummy node keeps space free for it.</summary>
 internal sealed class LayeredGraph
 {
-    private readonly List<int> _column;
-    private readonly List<List<int>> _left = [];
-    private readonly List<List<int>> _right = [];
-    private readonly List<int>[] _order;
+    private readonly List<int> _columnByNode;
+    private readonly List<List<int>> _leftNeighbours = [];
+    private readonly List<List<int>> _rightNeighbours = [];
+    private readonly List<int>[] _nodesByColumn;
 
     public LayeredGraph(FlowMap map)
     {
         var index = map.Boxes.Select((box, at) => (box.Id, at)).ToDictionary(entry => entry.Id, entry => entry.at);
         var lines = map.Lines.Where(line => line.From != line.To).Select(line => (line, From: index[line.From], To: index[line.To])).ToList();
-        var forward = WithoutCycles(map.Boxes.Count, [.. lines.Select(line => (line.From, line.To))]);
-        _column = [.. ColumnsOf(map.Boxes.Count, forward)];
+        var forward = BreakCycles(map.Boxes.Count, [.. lines.Select(line => (line.From, line.To))]);
+        _columnByNode = [.. AssignColumns(map.Boxes.Count, forward)];
         for (var box = 0; box < map.Boxes.Count; box++)
         {
             AddNode();
@@ -23,27 +23,27 @@ internal sealed class LayeredGraph
         foreach (var ((line, from, _), (start, end)) in lines.Zip(forward))
         {
             var nodes = new List<int> { start };
-            for (var column = _column[start] + 1; column < _column[end]; column++)
+            for (var column = _columnByNode[start] + 1; column < _columnByNode[end]; column++)
             {
-                _column.Add(column);
+                _columnByNode.Add(column);
                 nodes.Add(AddNode());
             }
 
             nodes.Add(end);
             for (var step = 0; step + 1 < nodes.Count; step++)
             {
-                _right[nodes[step]].Add(nodes[step + 1]);
-                _left[nodes[step + 1]].Add(nodes[step]);
+                _rightNeighbours[nodes[step]].Add(nodes[step + 1]);
+                _leftNeighbours[nodes[step + 1]].Add(nodes[step]);
             }
 
             ways.Add(new Way(line, nodes, IsReversed: from != start));
         }
 
         Ways = ways;
-        _order =
+        _nodesByColumn =
         [
-            .. Enumerable.Range(0, _column.Max() + 1)
-                .Select(column => Enumerable.Range(0, _column.Count).Where(node => _column[node] == column).ToList())
+            .. Enumerable.Range(0, _columnByNode.Max() + 1)
+                .Select(column => Enumerable.Range(0, _columnByNode.Count).Where(node => _columnByNode[node] == column).ToList())
         ];
     }
 
@@ -53,43 +53,43 @@ internal sealed class LayeredGraph
 
     public IReadOnlyList<Way> Ways { get; }
 
-    public int Columns => _order.Length;
+    public int Columns => _nodesByColumn.Length;
 
-    public int ColumnOf(int node) => _column[node];
+    public int ColumnOf(int node) => _columnByNode[node];
 
     /// <summary>Changes the order within columns until few lines cross.</summary>
     public void Order(int sweeps)
     {
-        var best = _order.Select(column => column.ToArray()).ToArray();
-        var fewest = Crossings();
+        var best = _nodesByColumn.Select(column => column.ToArray()).ToArray();
+        var fewest = CountCrossings();
         for (var sweep = 0; sweep < sweeps && fewest > 0; sweep++)
         {
             if (sweep % 2 == 0)
             {
                 for (var column = 1; column < Columns; column++)
                 {
-                    SortByBarycenter(column, column - 1, _left);
+                    SortByBarycenter(column, column - 1, _leftNeighbours);
                 }
             }
             else
             {
                 for (var column = Columns - 2; column >= 0; column--)
                 {
-                    SortByBarycenter(column, column + 1, _right);
+                    SortByBarycenter(column, column + 1, _rightNeighbours);
                 }
             }
 
-            var crossings = Crossings();
+            var crossings = CountCrossings();
             if (crossings < fewest)
             {
-                best = _order.Select(nodes => nodes.ToArray()).ToArray();
+                best = _nodesByColumn.Select(nodes => nodes.ToArray()).ToArray();
                 fewest = crossings;
             }
         }
 
         for (var column = 0; column < Columns; column++)
         {
-            _order[column] = [.. best[column]];
+            _nodesByColumn[column] = [.. best[column]];
         }
     }
 
@@ -98,19 +98,19 @@ internal sealed class LayeredGraph
     /// <returns>The middle of each node; the first one of a column may be at the upper edge.</returns>
     public double[] Place(int sweeps, Func<int, double> capacityOf)
     {
-        var middles = new double[_column.Count];
-        foreach (var column in _order)
+        var middles = new double[_columnByNode.Count];
+        foreach (var column in _nodesByColumn)
         {
-            Settle(column, [.. column.Select(_ => 0.0)], capacityOf, middles);
+            PlaceColumn(column, [.. column.Select(_ => 0.0)], capacityOf, middles);
         }
 
         for (var sweep = 0; sweep < sweeps; sweep++)
         {
-            var columns = sweep % 2 == 0 ? _order : _order.Reverse();
+            var columns = sweep % 2 == 0 ? _nodesByColumn : _nodesByColumn.Reverse();
             foreach (var column in columns)
             {
                 var targets = column.ConvertAll(node => AverageNeighbourMiddles(node, middles));
-                Settle(column, targets, capacityOf, middles);
+                PlaceColumn(column, targets, capacityOf, middles);
             }
         }
 
@@ -121,24 +121,24 @@ internal sealed class LayeredGraph
     /// <summary>Sorts a column by the average row of each node's neighbours in an adjacent column.</summary>
     private void SortByBarycenter(int column, int adjacentColumn, List<List<int>> neighboursByNode)
     {
-        var adjacentRows = PlacesIn(adjacentColumn);
+        var adjacentRows = GetRowsByNode(adjacentColumn);
         var barycenters = new Dictionary<int, double>();
-        foreach (var (row, node) in _order[column].Index())
+        foreach (var (row, node) in _nodesByColumn[column].Index())
         {
             var neighbours = neighboursByNode[node];
             barycenters[node] = neighbours.Count > 0 ? neighbours.Average(other => adjacentRows[other]) : row;
         }
 
-        _order[column] = [.. _order[column].OrderBy(node => barycenters[node])];
+        _nodesByColumn[column] = [.. _nodesByColumn[column].OrderBy(node => barycenters[node])];
     }
 
     private double AverageNeighbourMiddles(int node, double[] middles) =>
-        _left[node].Concat(_right[node]).Select(other => middles[other]).DefaultIfEmpty(middles[node]).Average();
+        _leftNeighbours[node].Concat(_rightNeighbours[node]).Select(other => middles[other]).DefaultIfEmpty(middles[node]).Average();
 
     /// <summary>
     /// Finds the positions nearest to the wanted ones that keep the order and spacing of the nodes. Neighbours that would overlap move together.
     /// </summary>
-    private static void Settle(List<int> column, List<double> targets, Func<int, double> capacityOf, double[] middles)
+    private static void PlaceColumn(List<int> column, List<double> targets, Func<int, double> capacityOf, double[] middles)
     {
         var offsets = new double[column.Count];
         var offset = 0.0;
@@ -171,22 +171,22 @@ internal sealed class LayeredGraph
 
     private int AddNode()
     {
-        _left.Add([]);
-        _right.Add([]);
-        return _left.Count - 1;
+        _leftNeighbours.Add([]);
+        _rightNeighbours.Add([]);
+        return _leftNeighbours.Count - 1;
     }
 
-    private Dictionary<int, int> PlacesIn(int column) =>
-        _order[column].Select((node, at) => (node, at)).ToDictionary(entry => entry.node, entry => entry.at);
+    private Dictionary<int, int> GetRowsByNode(int column) =>
+        _nodesByColumn[column].Select((node, at) => (node, at)).ToDictionary(entry => entry.node, entry => entry.at);
 
-    private long Crossings()
+    private long CountCrossings()
     {
         var crossings = 0L;
         for (var column = 0; column + 1 < Columns; column++)
         {
             // Two lines cross if their ends are in the opposite order to their starts.
-            var places = PlacesIn(column + 1);
-            var ends = _order[column].SelectMany(node => _right[node].Select(other => places[other]).Order()).ToList();
+            var places = GetRowsByNode(column + 1);
+            var ends = _nodesByColumn[column].SelectMany(node => _rightNeighbours[node].Select(other => places[other]).Order()).ToList();
             var counts = new int[places.Count + 1];
             for (var at = 0; at < ends.Count; at++)
             {
@@ -208,7 +208,7 @@ internal sealed class LayeredGraph
     }
 
     /// <summary>Reverses the lines that close a cycle.</summary>
-    private static List<(int From, int To)> WithoutCycles(int count, IReadOnlyList<(int From, int To)> lines)
+    private static List<(int From, int To)> BreakCycles(int count, IReadOnlyList<(int From, int To)> lines)
     {
         var outgoingLines = lines.Select((line, at) => (line, at)).ToLookup(entry => entry.line.From, entry => entry.at);
         var nodesWithInput = lines.Select(line => line.To).ToHashSet();
@@ -255,7 +255,7 @@ internal sealed class LayeredGraph
     }
 
     /// <summary>Puts each node one column after its last predecessor. A node without predecessors goes directly before its first successor.</summary>
-    private static int[] ColumnsOf(int count, IReadOnlyList<(int From, int To)> lines)
+    private static int[] AssignColumns(int count, IReadOnlyList<(int From, int To)> lines)
     {
         var columns = new int[count];
         var pendingInputs = new int[count];

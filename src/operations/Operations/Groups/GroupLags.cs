@@ -24,7 +24,7 @@ public static class GroupLags
                 offsets = offsetsByGroup.GetValueOrDefault(group, offsets);
             }
 
-            var lags = await LagsAsync(client, [new(group, offsets)], withTimes, cancellation).ConfigureAwait(false);
+            var lags = await ComputeLagsAsync(client, [new(group, offsets)], withTimes, cancellation).ConfigureAwait(false);
             return lags[0];
         }
 
@@ -34,7 +34,7 @@ public static class GroupLags
             IReadOnlyCollection<string> groups, bool withTimes = false, CancellationToken cancellation = default)
         {
             var offsets = await client.Admin.OffsetsOfGroupsAsync(groups, cancellation).ConfigureAwait(false);
-            var lags = await LagsAsync(client, offsets, withTimes, cancellation).ConfigureAwait(false);
+            var lags = await ComputeLagsAsync(client, offsets, withTimes, cancellation).ConfigureAwait(false);
             return lags.ToDictionary(lag => lag.Group);
         }
 
@@ -54,7 +54,7 @@ public static class GroupLags
         }
     }
 
-    private static async Task<IReadOnlyList<GroupLag>> LagsAsync(
+    private static async Task<IReadOnlyList<GroupLag>> ComputeLagsAsync(
         MilenaClient client,
         IEnumerable<KeyValuePair<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>>> groups,
         bool withTimes,

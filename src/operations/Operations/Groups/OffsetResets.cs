@@ -21,7 +21,7 @@ public static class OffsetResets
 
             // If the offsets could not be read, ask again with the call that throws the reason.
             committed ??= await client.Admin.ListGroupOffsetsAsync(group, cancellation).ConfigureAwait(false);
-            var partitions = scopes is null ? [.. committed.Keys] : await ResolveAsync(client, scopes, cancellation).ConfigureAwait(false);
+            var partitions = scopes is null ? [.. committed.Keys] : await ResolvePartitionsAsync(client, scopes, cancellation).ConfigureAwait(false);
             if (partitions.Count == 0)
             {
                 throw new ClientException(
@@ -46,13 +46,13 @@ public static class OffsetResets
 
                 long? from = committed.TryGetValue(partition, out var offset) ? offset.Offset : null;
                 long? offsetAtTime = offsetsAtTime?.Result.TryGetValue(partition, out var found) == true ? found : null;
-                var to = target.From(from, start, end, offsetAtTime)
+                var to = target.ResolveOffset(from, start, end, offsetAtTime)
                     ?? throw new ClientException(
                         ErrorCode.InvalidRequest, $"The group '{group}' has committed no offset for {partition} that could be shifted.");
                 steps.Add(new ResetStep(partition, from, to, start, end));
             }
 
-            var (members, type) = await FindAsync(client, group, cancellation).ConfigureAwait(false);
+            var (members, type) = await ReadMemberCountAndTypeAsync(client, group, cancellation).ConfigureAwait(false);
             return new ResetPlan(group, members, steps) { Type = type };
         }
 
@@ -70,7 +70,7 @@ public static class OffsetResets
         }
     }
 
-    private static async Task<IReadOnlyCollection<TopicPartition>> ResolveAsync(
+    private static async Task<IReadOnlyCollection<TopicPartition>> ResolvePartitionsAsync(
         MilenaClient client, IReadOnlyCollection<ResetScope> scopes, CancellationToken cancellation)
     {
         var topics = await client.Admin.DescribeTopicsAsync(scopes.Select(scope => scope.Topic).Distinct(), cancellation: cancellation)
@@ -92,7 +92,7 @@ public static class OffsetResets
         return partitions;
     }
 
-    private static async Task<(int Members, string Type)> FindAsync(MilenaClient client, string group, CancellationToken cancellation)
+    private static async Task<(int Members, string Type)> ReadMemberCountAndTypeAsync(MilenaClient client, string group, CancellationToken cancellation)
     {
         var described = await client.Admin.DescribeGroupsAsync([group], cancellation: cancellation).ConfigureAwait(false);
         // The group need not exist: a reset creates it.

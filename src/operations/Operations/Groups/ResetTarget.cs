@@ -54,7 +54,7 @@ public readonly record struct ResetTarget
     /// <param name="committed">The committed offset; null if there is none.</param>
     /// <param name="result">What <see cref="Request"/> found.</param>
     /// <returns>Null for a shift without a committed offset.</returns>
-    internal long? From(long? committed, long start, long end, long? result)
+    internal long? ResolveOffset(long? committed, long start, long end, long? result)
     {
         long? wanted = _kind switch
         {

@@ -14,17 +14,17 @@ internal static class UnreadRecords
     private const int MaxPartitions = 256;
 
     /// <summary>As <see cref="MaxPartitions"/>, for each of several groups.</summary>
-    private const int MaxPartitionsOfEach = 8;
+    private const int MaxPartitionsPerGroup = 8;
 
     /// <summary>A page does not wait longer for a leader that does not respond.</summary>
     private static readonly TimeSpan Timeout = ResponseTimeout.FromSeconds(3);
 
     /// <summary>How often to check whether the reader has reached the end: only transaction markers may be left, which it never receives.</summary>
-    private static readonly TimeSpan CheckForEnd = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan EndCheckInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Fetches about one batch of usual size per partition. Larger batches still arrive whole, one per response.</summary>
     /// <remarks>Aborted records do not count: a group that skips them would seem late for ever.</remarks>
-    private static readonly ConsumerOptions Small = new()
+    private static readonly ConsumerOptions SmallFetchOptions = new()
     {
         MaxPartitionBytes = 32 << 10,
         MaxBytes = 1 << 20,
@@ -36,7 +36,7 @@ internal static class UnreadRecords
     public static async Task<IReadOnlyList<GroupLag>> FindTimesAsync(
         MilenaClient client, IReadOnlyCollection<GroupLag> lags, CancellationToken cancellation)
     {
-        var maxPartitions = lags.Count > 1 ? MaxPartitionsOfEach : MaxPartitions;
+        var maxPartitions = lags.Count > 1 ? MaxPartitionsPerGroup : MaxPartitions;
         var places = lags
             .SelectMany(lag =>
                 lag.Partitions.Where(partition => partition.Records > 0)
@@ -52,14 +52,14 @@ internal static class UnreadRecords
             readers,
             new ParallelOptions { MaxDegreeOfParallelism = MaxReaders, CancellationToken = cancellation },
             async (readerPlaces, stopping) =>
-                await ReadAsync(client, readerPlaces.ToDictionary(place => place.Partition), times, stopping).ConfigureAwait(false)).ConfigureAwait(false);
+                await ReadTimestampsAsync(client, readerPlaces.ToDictionary(place => place.Partition), times, stopping).ConfigureAwait(false)).ConfigureAwait(false);
         return [.. lags.Select(lag => new GroupLag(lag.Group, [.. lag.Partitions.Select(AddTime)]))];
 
         PartitionLag AddTime(PartitionLag lag) =>
             times.TryGetValue((lag.Partition, lag.Committed), out var time) ? lag with { UnreadSince = time } : lag;
     }
 
-    private static async Task ReadAsync(
+    private static async Task ReadTimestampsAsync(
         MilenaClient client,
         Dictionary<TopicPartition, Place> pending,
         ConcurrentDictionary<(TopicPartition, long), DateTimeOffset> times,
@@ -67,13 +67,13 @@ internal static class UnreadRecords
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(Timeout);
-        await using var consumer = client.CreateConsumer(options: Small, keys: Nothing.Instance, values: Nothing.Instance);
+        await using var consumer = client.CreateConsumer(options: SmallFetchOptions, keys: Nothing.Instance, values: Nothing.Instance);
         consumer.Assign(pending.ToDictionary(pair => pair.Key, pair => pair.Value.Offset));
         try
         {
             while (pending.Count > 0)
             {
-                var (partition, time) = await NextAsync(consumer, pending, timeout).ConfigureAwait(false);
+                var (partition, time) = await ReadNextTimestampAsync(consumer, pending, timeout).ConfigureAwait(false);
                 if (pending.Remove(partition, out var place))
                 {
                     consumer.Unassign(partition);
@@ -95,7 +95,7 @@ internal static class UnreadRecords
         }
     }
 
-    private static async Task<(TopicPartition Partition, DateTimeOffset? Time)> NextAsync(
+    private static async Task<(TopicPartition Partition, DateTimeOffset? Time)> ReadNextTimestampAsync(
         Consumer<bool, bool> consumer, Dictionary<TopicPartition, Place> pending, CancellationTokenSource timeout)
     {
         try
@@ -103,7 +103,7 @@ internal static class UnreadRecords
             var next = consumer.NextAsync(timeout.Token).AsTask();
             while (!next.IsCompleted)
             {
-                var completed = await Task.WhenAny(next, Task.Delay(CheckForEnd, CancellationToken.None)).ConfigureAwait(false);
+                var completed = await Task.WhenAny(next, Task.Delay(EndCheckInterval, CancellationToken.None)).ConfigureAwait(false);
                 if (completed == next)
                 {
                     break;

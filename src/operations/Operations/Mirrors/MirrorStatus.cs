@@ -29,14 +29,14 @@ public sealed record MirrorTopicStatus(
     string Name, MirrorState State, MirrorHealth Health, long? RecordsBehind, TimeSpan? TimeBehind, string? Problem, MirrorTopic Description)
 {
     /// <summary>An older response of the source says nothing about the present.</summary>
-    private static readonly TimeSpan Stale = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxResponseAge = TimeSpan.FromSeconds(10);
 
-    private static readonly TimeSpan InStep = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxInSyncLag = TimeSpan.FromSeconds(5);
 
     /// <summary>How far a partition is behind; null if that is not known.</summary>
     public static long? RecordsBehindOf(MirrorPartition partition)
     {
-        if (partition is { Error: null, SourceEndOffset: { } end } && partition.HeardAgo < Stale)
+        if (partition is { Error: null, SourceEndOffset: { } end } && partition.HeardAgo < MaxResponseAge)
         {
             return Math.Max(0, end - partition.EndOffset);
         }
@@ -91,7 +91,7 @@ public sealed record MirrorTopicStatus(
     {
         var times = topic.Partitions.Select(partition => RecordsBehindOf(partition) == 0 ? TimeSpan.Zero : partition.CaughtUpAgo).ToList();
         var timeBehind = times.Contains(null) ? null : times.Max();
-        var health = timeBehind <= InStep ? MirrorHealth.InStep : MirrorHealth.Behind;
+        var health = timeBehind <= MaxInSyncLag ? MirrorHealth.InStep : MirrorHealth.Behind;
         if (topic.State == MirrorState.CatchingUp)
         {
             health = MirrorHealth.Switching;
@@ -116,7 +116,7 @@ public sealed record MirrorStatus(
     MirrorDescription Description)
 {
     /// <summary>A copier whose last round is older is stuck.</summary>
-    private static readonly TimeSpan Stuck = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan MaxRoundAge = TimeSpan.FromMinutes(5);
 
     public static MirrorStatus Of(MirrorDescription mirror)
     {
@@ -203,7 +203,7 @@ public sealed record MirrorStatus(
             return (MirrorHealth.Unknown, "The node that copies topics and groups does not report.");
         }
 
-        if (mirror.Rounds.FirstOrDefault(round => round.Age is null || round.Age >= Stuck) is { } late)
+        if (mirror.Rounds.FirstOrDefault(round => round.Age is null || round.Age >= MaxRoundAge) is { } late)
         {
             var duration = late.Age is null ? "yet" : "for minutes";
             return (MirrorHealth.Unknown, $"No round for {late.Kind} has ended {duration}.");

@@ -25,14 +25,14 @@ public static class ReassignmentPlan
         var replicaCounts = brokers.Keys.ToDictionary(broker => broker, _ => 0);
         var leaderCounts = brokers.Keys.ToDictionary(broker => broker, _ => 0);
         var kept = new Dictionary<TopicPartition, List<int>>();
-        foreach (var (partition, current) in InOrder(partitions))
+        foreach (var (partition, current) in SortPartitions(partitions))
         {
             kept[partition] = [.. current.Where(broker => replicaCounts.TryGetValue(broker, out var count) && count < share).Take(GetReplicationFactor(current))];
             kept[partition].ForEach(broker => replicaCounts[broker]++);
         }
 
         var plan = new Dictionary<TopicPartition, IReadOnlyList<int>>();
-        foreach (var (partition, current) in InOrder(partitions))
+        foreach (var (partition, current) in SortPartitions(partitions))
         {
             var chosen = kept[partition];
             while (chosen.Count < GetReplicationFactor(current))
@@ -64,7 +64,7 @@ public static class ReassignmentPlan
         return plan;
     }
 
-    private static IEnumerable<KeyValuePair<TopicPartition, IReadOnlyList<int>>> InOrder(
+    private static IEnumerable<KeyValuePair<TopicPartition, IReadOnlyList<int>>> SortPartitions(
         IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>> partitions) =>
         partitions.OrderBy(partition => partition.Key.Topic, StringComparer.Ordinal).ThenBy(partition => partition.Key.Partition);
 }

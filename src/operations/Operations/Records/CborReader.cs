@@ -25,7 +25,7 @@ internal static class CborReader
         try
         {
             using var json = new Utf8JsonWriter(buffer, RecordDecoder.PlainJson);
-            Copy(cbor, json);
+            CopyValue(cbor, json);
         }
         catch (Exception e) when (e is CborContentException or InvalidOperationException)
         {
@@ -36,7 +36,7 @@ internal static class CborReader
         return cbor.BytesRemaining == 0 ? Encoding.UTF8.GetString(buffer.WrittenSpan) : null;
     }
 
-    private static void Copy(Reader cbor, Utf8JsonWriter json)
+    private static void CopyValue(Reader cbor, Utf8JsonWriter json)
     {
         // Ignore tags: the value alone is enough for display.
         while (cbor.PeekState() == CborReaderState.Tag)
@@ -51,7 +51,7 @@ internal static class CborReader
                 json.WriteStartArray();
                 while (cbor.PeekState() != CborReaderState.EndArray)
                 {
-                    Copy(cbor, json);
+                    CopyValue(cbor, json);
                 }
 
                 cbor.ReadEndArray();
@@ -63,7 +63,7 @@ internal static class CborReader
                 while (cbor.PeekState() != CborReaderState.EndMap)
                 {
                     json.WritePropertyName(ReadMapKey(cbor));
-                    Copy(cbor, json);
+                    CopyValue(cbor, json);
                 }
 
                 cbor.ReadEndMap();
@@ -76,7 +76,7 @@ internal static class CborReader
                 json.WriteBase64StringValue(cbor.ReadByteString());
                 break;
             case CborReaderState.HalfPrecisionFloat or CborReaderState.SinglePrecisionFloat or CborReaderState.DoublePrecisionFloat:
-                PackedReader.Write(cbor.ReadDouble(), json);
+                PackedReader.WriteDouble(cbor.ReadDouble(), json);
                 break;
             case CborReaderState.Boolean:
                 json.WriteBooleanValue(cbor.ReadBoolean());
@@ -85,7 +85,7 @@ internal static class CborReader
                 json.WriteNullValue();
                 break;
             case var state:
-                json.WriteRawValue(Integer(cbor, state));
+                json.WriteRawValue(ReadIntegerAsText(cbor, state));
                 break;
         }
     }
@@ -94,10 +94,10 @@ internal static class CborReader
     {
         var state = cbor.PeekState();
         var isText = state is CborReaderState.TextString or CborReaderState.StartIndefiniteLengthTextString;
-        return isText ? cbor.ReadTextString() : Integer(cbor, state);
+        return isText ? cbor.ReadTextString() : ReadIntegerAsText(cbor, state);
     }
 
-    private static string Integer(Reader cbor, CborReaderState state)
+    private static string ReadIntegerAsText(Reader cbor, CborReaderState state)
     {
         Int128 number = state switch
         {

@@ -59,7 +59,7 @@ internal readonly record struct ExactNumber(BigInteger Unscaled, int Scale = 0)
     public int Compare(ExactNumber other)
     {
         var scale = Math.Max(Scale, other.Scale);
-        return At(scale).CompareTo(other.At(scale));
+        return Rescale(scale).CompareTo(other.Rescale(scale));
     }
 
     /// <param name="sign">One of <c>+ - * / %</c>.</param>
@@ -69,28 +69,28 @@ internal readonly record struct ExactNumber(BigInteger Unscaled, int Scale = 0)
         var scale = Math.Max(Scale, other.Scale);
         return sign switch
         {
-            "+" => Of(At(scale) + other.At(scale), scale),
-            "-" => Of(At(scale) - other.At(scale), scale),
+            "+" => Of(Rescale(scale) + other.Rescale(scale), scale),
+            "-" => Of(Rescale(scale) - other.Rescale(scale), scale),
             "*" => Of(Unscaled * other.Unscaled, Scale + other.Scale),
             _ when other.Unscaled.IsZero => null,
-            "%" => Of(At(scale) % other.At(scale), scale),
-            _ => Divide(At(scale), other.At(scale), Math.Max(0, Scale) + QuotientPlaces),
+            "%" => Of(Rescale(scale) % other.Rescale(scale), scale),
+            _ => Divide(Rescale(scale), other.Rescale(scale), Math.Max(0, Scale) + QuotientPlaces),
         };
     }
 
     public ExactNumber Abs() => this with { Unscaled = BigInteger.Abs(Unscaled) };
 
-    public ExactNumber Floor() => Whole((fraction, _) => Math.Min(fraction.Sign, 0));
+    public ExactNumber Floor() => RoundToInteger((fraction, _) => Math.Min(fraction.Sign, 0));
 
-    public ExactNumber Ceiling() => Whole((fraction, _) => Math.Max(fraction.Sign, 0));
+    public ExactNumber Ceiling() => RoundToInteger((fraction, _) => Math.Max(fraction.Sign, 0));
 
     /// <summary>Halves are rounded away from zero, as in SQL.</summary>
-    public ExactNumber Round() => Whole((fraction, unit) => 2 * BigInteger.Abs(fraction) >= unit ? fraction.Sign : 0);
+    public ExactNumber Round() => RoundToInteger((fraction, unit) => 2 * BigInteger.Abs(fraction) >= unit ? fraction.Sign : 0);
 
     public override string ToString()
     {
         var scale = Math.Max(0, Scale);
-        var digits = BigInteger.Abs(At(scale)).ToString(CultureInfo.InvariantCulture).PadLeft(scale + 1, '0');
+        var digits = BigInteger.Abs(Rescale(scale)).ToString(CultureInfo.InvariantCulture).PadLeft(scale + 1, '0');
         var sign = Unscaled.Sign < 0 ? "-" : "";
         var point = scale > 0 ? "." : "";
         return $"{sign}{digits[..^scale]}{point}{digits[^scale..]}";
@@ -108,14 +108,14 @@ internal readonly record struct ExactNumber(BigInteger Unscaled, int Scale = 0)
     }
 
     /// <summary>The unscaled value at a scale that is not below the number's own.</summary>
-    private BigInteger At(int scale) => scale == Scale ? Unscaled : Unscaled * BigInteger.Pow(10, scale - Scale);
+    private BigInteger Rescale(int scale) => scale == Scale ? Unscaled : Unscaled * BigInteger.Pow(10, scale - Scale);
 
     /// <param name="step">Gets the fraction and the unscaled value of 1, and returns what is added to the whole part.</param>
-    private ExactNumber Whole(Func<BigInteger, BigInteger, int> step)
+    private ExactNumber RoundToInteger(Func<BigInteger, BigInteger, int> step)
     {
         var scale = Math.Max(0, Scale);
         var unit = BigInteger.Pow(10, scale);
-        var (whole, fraction) = BigInteger.DivRem(At(scale), unit);
+        var (whole, fraction) = BigInteger.DivRem(Rescale(scale), unit);
         return new ExactNumber(whole + step(fraction, unit));
     }
 }

@@ -47,21 +47,21 @@ internal static class InternalRecords
                 return null;
             }
 
-            return OfTransaction(id.TransactionalId, version, data);
+            return ReadTransactionState(id.TransactionalId, version, data);
         }
 
         return type switch
         {
             LegacyOffsetCommitKey.ApiKey or OffsetCommitKey.ApiKey when OffsetCommitKey.TryRead(body, 0, out var offset) =>
-                OfOffset(offset, version, data),
-            GroupMetadataKey.ApiKey when GroupMetadataKey.TryRead(body, 0, out var group) => OfGroup(group.Group, version, data),
+                ReadOffsetCommit(offset, version, data),
+            GroupMetadataKey.ApiKey when GroupMetadataKey.TryRead(body, 0, out var group) => ReadGroupMetadata(group.Group, version, data),
             _ => null,
         };
     }
 
     /// <summary>Says what a record in JSON means in a registry's or Connect's topic.</summary>
     /// <returns>Null where it is none of those.</returns>
-    public static string? Meaning(string topic, string key, string? value)
+    public static string? ExplainJsonRecord(string topic, string key, string? value)
     {
         try
         {
@@ -70,7 +70,7 @@ internal static class InternalRecords
             var root = keyJson.RootElement;
             if (topic == "_schemas" && root.ValueKind == JsonValueKind.Object)
             {
-                return OfRegistry(root, valueJson?.RootElement);
+                return ExplainRegistryRecord(root, valueJson?.RootElement);
             }
 
             // The key of a source offset is [connector, source partition].
@@ -92,7 +92,7 @@ internal static class InternalRecords
 
     /// <summary>Says what a record with a plain key means in Connect's topics.</summary>
     /// <returns>Null where it is none of those.</returns>
-    public static string? MeaningOfConnect(string topic, string key, string? value)
+    public static string? ExplainConnectRecord(string topic, string key, string? value)
     {
         if (!topic.EndsWith("connect-configs", StringComparison.Ordinal) && !topic.EndsWith("connect-status", StringComparison.Ordinal))
         {
@@ -101,7 +101,7 @@ internal static class InternalRecords
 
         var dash = key.IndexOf('-');
         var name = key[(dash + 1)..];
-        var state = value is null ? null : StateOf(value);
+        var state = value is null ? null : ReadState(value);
         var keyType = dash < 0 ? key : key[..dash];
         return keyType switch
         {
@@ -114,7 +114,7 @@ internal static class InternalRecords
         };
     }
 
-    private static string? StateOf(string value)
+    private static string? ReadState(string value)
     {
         try
         {
@@ -127,7 +127,7 @@ internal static class InternalRecords
         }
     }
 
-    private static string? OfRegistry(JsonElement key, JsonElement? value)
+    private static string? ExplainRegistryRecord(JsonElement key, JsonElement? value)
     {
         var subject = key.TryGetProperty("subject", out var named) && named.ValueKind == JsonValueKind.String ? named.GetString() : null;
         var scope = subject ?? "all subjects";
@@ -168,9 +168,9 @@ internal static class InternalRecords
         return null;
     }
 
-    private static (string, string, string?) OfOffset(OffsetCommitKey key, short version, ReadOnlyMemory<byte> data)
+    private static (string, string, string?) ReadOffsetCommit(OffsetCommitKey key, short version, ReadOnlyMemory<byte> data)
     {
-        var keyJson = Json(json =>
+        var keyJson = BuildJsonObject(json =>
         {
             json.WriteString("group", key.Group);
             json.WriteString("topic", key.Topic);
@@ -181,25 +181,25 @@ internal static class InternalRecords
             return ($"group {key.Group} has no offset of {key.Topic}-{key.Partition} any more", keyJson, null);
         }
 
-        var valueJson = Json(json =>
+        var valueJson = BuildJsonObject(json =>
         {
             json.WriteNumber("offset", value.Offset);
             json.WriteNumber("leaderEpoch", value.LeaderEpoch);
             json.WriteString("metadata", value.Metadata);
-            json.WriteString("committed", Moment(value.CommitTimestamp));
+            json.WriteString("committed", FormatTimestamp(value.CommitTimestamp));
         });
         return ($"group {key.Group} has read {key.Topic}-{key.Partition} up to offset {value.Offset}", keyJson, valueJson);
     }
 
-    private static (string, string, string?) OfGroup(string group, short version, ReadOnlyMemory<byte> data)
+    private static (string, string, string?) ReadGroupMetadata(string group, short version, ReadOnlyMemory<byte> data)
     {
-        var keyJson = Json(json => json.WriteString("group", group));
+        var keyJson = BuildJsonObject(json => json.WriteString("group", group));
         if (version < 0 || !GroupMetadataValue.TryRead(data, version, out var value))
         {
             return ($"group {group} is deleted", keyJson, null);
         }
 
-        var valueJson = Json(json =>
+        var valueJson = BuildJsonObject(json =>
         {
             json.WriteString("protocolType", value.ProtocolType);
             json.WriteNumber("generation", value.Generation);
@@ -222,22 +222,22 @@ internal static class InternalRecords
         return ($"group {group}, generation {value.Generation}: {value.Members.Count} {noun}", keyJson, valueJson);
     }
 
-    private static (string, string, string?) OfTransaction(string id, short version, ReadOnlyMemory<byte> data)
+    private static (string, string, string?) ReadTransactionState(string id, short version, ReadOnlyMemory<byte> data)
     {
-        var keyJson = Json(json => json.WriteString("transactionalId", id));
+        var keyJson = BuildJsonObject(json => json.WriteString("transactionalId", id));
         if (version < 0 || !TransactionLogValue.TryRead(data, version, out var value))
         {
             return ($"transactional id {id} is forgotten", keyJson, null);
         }
 
         var state = TransactionStates.ElementAtOrDefault(value.TransactionStatus) ?? $"in state {value.TransactionStatus}";
-        var valueJson = Json(json =>
+        var valueJson = BuildJsonObject(json =>
         {
             json.WriteString("state", state);
             json.WriteNumber("producerId", value.ProducerId);
             json.WriteNumber("producerEpoch", value.ProducerEpoch);
             json.WriteNumber("timeoutMs", value.TransactionTimeoutMs);
-            json.WriteString("changed", Moment(value.TransactionLastUpdateTimestampMs));
+            json.WriteString("changed", FormatTimestamp(value.TransactionLastUpdateTimestampMs));
             json.WriteStartArray("partitions");
             foreach (var topic in value.TransactionPartitions ?? [])
             {
@@ -252,11 +252,11 @@ internal static class InternalRecords
         return ($"transaction of {id} is {state}", keyJson, valueJson);
     }
 
-    private static string Moment(long timestamp) =>
+    private static string FormatTimestamp(long timestamp) =>
         DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(timestamp, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()))
             .ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);
 
-    private static string Json(Writing write)
+    private static string BuildJsonObject(Writing write)
     {
         var buffer = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(buffer, RecordDecoder.PlainJson))

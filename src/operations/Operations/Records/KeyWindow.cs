@@ -20,9 +20,9 @@ public sealed record KeyWindow(DateTimeOffset Start, DateTimeOffset? End)
     /// <summary>The ways to read the bytes as a key with a window, the most likely first.</summary>
     internal static IEnumerable<(byte[] Key, KeyWindow Window)> Split(string topic, byte[] bytes)
     {
-        if (TimeAt(bytes, fromEnd: 8) is { } start)
+        if (ReadPlausibleTime(bytes, fromEnd: 8) is { } start)
         {
-            if (TimeAt(bytes, fromEnd: 16) is { } end && end >= start)
+            if (ReadPlausibleTime(bytes, fromEnd: 16) is { } end && end >= start)
             {
                 yield return (bytes[..^16], new KeyWindow(start, end));
             }
@@ -30,13 +30,13 @@ public sealed record KeyWindow(DateTimeOffset Start, DateTimeOffset? End)
             yield return (bytes[..^8], new KeyWindow(start, null));
         }
 
-        if (topic.EndsWith("-changelog", StringComparison.Ordinal) && TimeAt(bytes, fromEnd: 12) is { } stored)
+        if (topic.EndsWith("-changelog", StringComparison.Ordinal) && ReadPlausibleTime(bytes, fromEnd: 12) is { } stored)
         {
             yield return (bytes[..^12], new KeyWindow(stored, null));
         }
     }
 
-    private static DateTimeOffset? TimeAt(byte[] bytes, int fromEnd)
+    private static DateTimeOffset? ReadPlausibleTime(byte[] bytes, int fromEnd)
     {
         var timeMs = bytes.Length > fromEnd ? BinaryPrimitives.ReadInt64BigEndian(bytes.AsSpan(^fromEnd)) : 0;
         return timeMs is >= EarliestMs and < LatestMs ? DateTimeOffset.FromUnixTimeMilliseconds(timeMs) : null;

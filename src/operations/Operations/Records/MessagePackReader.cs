@@ -28,10 +28,10 @@ internal static class MessagePackReader
         }
 
         var isMapOrArray = data[0] is (>= 0x80 and <= 0x9f) or (>= 0xdc and <= 0xdf);
-        return anyValue || isMapOrArray ? PackedReader.ToJson(data, Read) : null;
+        return anyValue || isMapOrArray ? PackedReader.ToJson(data, TryCopyValue) : null;
     }
 
-    private static bool Read(ref PackedReader reader, Utf8JsonWriter json, int depth)
+    private static bool TryCopyValue(ref PackedReader reader, Utf8JsonWriter json, int depth)
     {
         if (depth > PackedReader.MaxDepth || !reader.TryTakeNumber(1, out var type))
         {
@@ -44,9 +44,9 @@ internal static class MessagePackReader
                 json.WriteNumberValue(type);
                 return true;
             case <= 0x8f:
-                return ReadMap(ref reader, json, type & 15, depth);
+                return TryCopyMap(ref reader, json, type & 15, depth);
             case <= 0x9f:
-                return ReadArray(ref reader, json, type & 15, depth);
+                return TryCopyArray(ref reader, json, type & 15, depth);
             case <= 0xbf:
                 return reader.TryWriteText((long)(type & 31), json);
             case 0xc0:
@@ -75,9 +75,9 @@ internal static class MessagePackReader
             case >= 0xd9 and <= 0xdb:
                 return reader.TryTakeNumber(1 << (int)(type - 0xd9), out var text) && reader.TryWriteText((long)text, json);
             case 0xdc or 0xdd:
-                return reader.TryTakeNumber(type == 0xdc ? 2 : 4, out var items) && ReadArray(ref reader, json, items, depth);
+                return reader.TryTakeNumber(type == 0xdc ? 2 : 4, out var items) && TryCopyArray(ref reader, json, items, depth);
             case 0xde or 0xdf:
-                return reader.TryTakeNumber(type == 0xde ? 2 : 4, out var members) && ReadMap(ref reader, json, members, depth);
+                return reader.TryTakeNumber(type == 0xde ? 2 : 4, out var members) && TryCopyMap(ref reader, json, members, depth);
             case >= 0xe0:
                 json.WriteNumberValue((sbyte)type);
                 return true;
@@ -86,12 +86,12 @@ internal static class MessagePackReader
         }
     }
 
-    private static bool ReadArray(ref PackedReader reader, Utf8JsonWriter json, ulong count, int depth)
+    private static bool TryCopyArray(ref PackedReader reader, Utf8JsonWriter json, ulong count, int depth)
     {
         json.WriteStartArray();
         for (ulong i = 0; i < count; i++)
         {
-            if (!Read(ref reader, json, depth + 1))
+            if (!TryCopyValue(ref reader, json, depth + 1))
             {
                 return false;
             }
@@ -101,12 +101,12 @@ internal static class MessagePackReader
         return true;
     }
 
-    private static bool ReadMap(ref PackedReader reader, Utf8JsonWriter json, ulong count, int depth)
+    private static bool TryCopyMap(ref PackedReader reader, Utf8JsonWriter json, ulong count, int depth)
     {
         json.WriteStartObject();
         for (ulong i = 0; i < count; i++)
         {
-            if (!ReadName(ref reader, json) || !Read(ref reader, json, depth + 1))
+            if (!TryCopyMapKey(ref reader, json) || !TryCopyValue(ref reader, json, depth + 1))
             {
                 return false;
             }
@@ -117,7 +117,7 @@ internal static class MessagePackReader
     }
 
     /// <summary>Reads a map key. Only strings and numbers can become JSON names.</summary>
-    private static bool ReadName(ref PackedReader reader, Utf8JsonWriter json)
+    private static bool TryCopyMapKey(ref PackedReader reader, Utf8JsonWriter json)
     {
         if (!reader.TryTakeNumber(1, out var type))
         {

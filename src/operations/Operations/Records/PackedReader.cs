@@ -11,9 +11,9 @@ internal ref struct PackedReader(ReadOnlySpan<byte> data)
 {
     public const int MaxDepth = 200;
 
-    private ReadOnlySpan<byte> _left = data;
+    private ReadOnlySpan<byte> _remaining = data;
 
-    public readonly int Left => _left.Length;
+    public readonly int Left => _remaining.Length;
 
     public delegate bool Reading(ref PackedReader from, Utf8JsonWriter json, int depth);
 
@@ -35,14 +35,14 @@ internal ref struct PackedReader(ReadOnlySpan<byte> data)
 
     public bool TryTake(long length, out ReadOnlySpan<byte> bytes)
     {
-        if (length < 0 || length > _left.Length)
+        if (length < 0 || length > _remaining.Length)
         {
             bytes = [];
             return false;
         }
 
-        bytes = _left[..(int)length];
-        _left = _left[(int)length..];
+        bytes = _remaining[..(int)length];
+        _remaining = _remaining[(int)length..];
         return true;
     }
 
@@ -101,12 +101,12 @@ internal ref struct PackedReader(ReadOnlySpan<byte> data)
             return false;
         }
 
-        Write(size == sizeof(float) ? BinaryPrimitives.ReadSingleBigEndian(bytes) : BinaryPrimitives.ReadDoubleBigEndian(bytes), json);
+        WriteDouble(size == sizeof(float) ? BinaryPrimitives.ReadSingleBigEndian(bytes) : BinaryPrimitives.ReadDoubleBigEndian(bytes), json);
         return true;
     }
 
     /// <summary>Writes NaN and the infinities as strings, because JSON has no such numbers.</summary>
-    public static void Write(double number, Utf8JsonWriter json)
+    public static void WriteDouble(double number, Utf8JsonWriter json)
     {
         if (double.IsFinite(number))
         {

@@ -10,7 +10,7 @@ namespace Milena.Operations.Records;
 internal sealed class PartitionSearch(int partition, long low, long high, RecordQuery query, MemoryReservation? memory = null)
 {
     private const long MaxWindow = 500_000;
-    private const int Growth = 4;
+    private const int WindowGrowthFactor = 4;
     private const long BytesPerRecord = 300;
 
     private readonly bool _isBackwards = query.Start == RecordStart.Newest;
@@ -22,15 +22,15 @@ internal sealed class PartitionSearch(int partition, long low, long high, Record
     private long _low = low;
     private long _high = high;
     private long _nextSize;
-    private long _passed;
-    private DateTimeOffset? _reached;
-    private DateTimeOffset? _reachedInWindow;
+    private long _offsetsReadInWindow;
+    private DateTimeOffset? _reachedTime;
+    private DateTimeOffset? _oldestTimeRead;
     private long _foundBytes;
-    private long _read;
-    private long _bytes;
+    private long _recordsRead;
+    private long _bytesRead;
 
     /// <summary>The offset after the newest record that a backward search found in this range and had no space for.</summary>
-    private long? _leftOut;
+    private long? _evictedEndOffset;
 
     public int Partition => partition;
 
@@ -38,7 +38,7 @@ internal sealed class PartitionSearch(int partition, long low, long high, Record
     public bool IsSearched => _low >= _high;
 
     /// <summary>How many offsets are still to be read.</summary>
-    public long Left => _high - _low - _passed;
+    public long Left => _high - _low - _offsetsReadInWindow;
 
     public bool HasFound => _found.Count > 0;
 
@@ -53,7 +53,7 @@ internal sealed class PartitionSearch(int partition, long low, long high, Record
             }
 
             // An unfinished range lacks its newest records, which would have to come first.
-            return _passed == 0 ? _found.Reverse() : [];
+            return _offsetsReadInWindow == 0 ? _found.Reverse() : [];
         }
     }
 
@@ -61,7 +61,7 @@ internal sealed class PartitionSearch(int partition, long low, long high, Record
     /// A bound for the timestamps of the records still to come, in the direction of the search, if the partition is ordered by
     /// time. Null while unknown.
     /// </summary>
-    public DateTimeOffset? Time => HasFound ? First.Value.Time : _reached;
+    public DateTimeOffset? Time => HasFound ? First.Value.Time : _reachedTime;
 
     /// <summary>Where a further search begins in this partition.</summary>
     public long Next
@@ -86,10 +86,10 @@ internal sealed class PartitionSearch(int partition, long low, long high, Record
     /// <param name="maxBytes">The size limit of a range, estimated from the records read so far.</param>
     public (long From, long To) Advance(long firstSize, long maxBytes)
     {
-        _nextSize = _nextSize == 0 ? firstSize : Math.Min(_nextSize * Growth, MaxWindow);
-        if (_read > 0)
+        _nextSize = _nextSize == 0 ? firstSize : Math.Min(_nextSize * WindowGrowthFactor, MaxWindow);
+        if (_recordsRead > 0)
         {
-            var recordsThatFit = (long)((double)maxBytes * _read / Math.Max(1, _bytes));
+            var recordsThatFit = (long)((double)maxBytes * _recordsRead / Math.Max(1, _bytesRead));
             _nextSize = Math.Clamp(recordsThatFit, 1, _nextSize);
         }
 
@@ -109,12 +109,12 @@ internal sealed class PartitionSearch(int partition, long low, long high, Record
     /// <returns>Whether to read more of the range.</returns>
     public bool Add(ShownRecord record)
     {
-        _read++;
-        _bytes += record.Bytes;
+        _recordsRead++;
+        _bytesRead += record.Bytes;
         if (query.Filter.Accepts(record))
         {
             var kept = record.Cut(query.MaxText);
-            memory?.Grow(MemoryOf(kept));
+            memory?.Grow(EstimateMemory(kept));
             _found.AddLast(kept);
             _foundBytes += record.Bytes;
         }
@@ -123,9 +123,9 @@ internal sealed class PartitionSearch(int partition, long low, long high, Record
         {
             // A forward search keeps its progress, even if it ends within the range.
             _low = record.Offset + 1;
-            if (_reached is null || record.Time >= _reached)
+            if (_reachedTime is null || record.Time >= _reachedTime)
             {
-                _reached = record.Time;
+                _reachedTime = record.Time;
             }
 
             return !query.IsEnough(_found.Count, _foundBytes);
@@ -133,14 +133,14 @@ internal sealed class PartitionSearch(int partition, long low, long high, Record
 
         while (_found.First is { } oldest && query.IsEnough(_found.Count - 1, _foundBytes - oldest.Value.Bytes))
         {
-            memory?.Shrink(MemoryOf(oldest.Value));
-            _leftOut = Remove(oldest).Offset + 1;
+            memory?.Shrink(EstimateMemory(oldest.Value));
+            _evictedEndOffset = RemoveFound(oldest).Offset + 1;
         }
 
-        _passed = record.Offset + 1 - _window.From;
-        if (_reachedInWindow is null || record.Time <= _reachedInWindow)
+        _offsetsReadInWindow = record.Offset + 1 - _window.From;
+        if (_oldestTimeRead is null || record.Time <= _oldestTimeRead)
         {
-            _reachedInWindow = record.Time;
+            _oldestTimeRead = record.Time;
         }
 
         return true;
@@ -151,10 +151,10 @@ internal sealed class PartitionSearch(int partition, long low, long high, Record
     {
         if (_isBackwards)
         {
-            _high = _leftOut ?? _window.From;
-            if (_reached is null || _reachedInWindow <= _reached)
+            _high = _evictedEndOffset ?? _window.From;
+            if (_reachedTime is null || _oldestTimeRead <= _reachedTime)
             {
-                _reached = _reachedInWindow;
+                _reachedTime = _oldestTimeRead;
             }
         }
         else if (!query.IsEnough(_found.Count, _foundBytes))
@@ -162,32 +162,32 @@ internal sealed class PartitionSearch(int partition, long low, long high, Record
             _low = Math.Max(_low, _window.To);
         }
 
-        _passed = 0;
-        _leftOut = null;
+        _offsetsReadInWindow = 0;
+        _evictedEndOffset = null;
     }
 
     /// <summary>Called when the search is stopped. A backward search reads an unfinished range again, because its newest part is missing.</summary>
     public void Abandon()
     {
-        if (_passed > 0)
+        if (_offsetsReadInWindow > 0)
         {
             _found.Clear();
             _foundBytes = 0;
-            _passed = 0;
-            _leftOut = null;
+            _offsetsReadInWindow = 0;
+            _evictedEndOffset = null;
         }
     }
 
-    public ShownRecord Take() => Remove(First);
+    public ShownRecord Take() => RemoveFound(First);
 
-    private static long MemoryOf(ShownRecord record)
+    private static long EstimateMemory(ShownRecord record)
     {
         var headerChars = record.Headers.Sum(header => (long)header.Name.Length + (header.Value?.Length ?? 0));
         var keyChars = (record.Key?.Text.Length ?? 0) + (record.Key?.Hex?.Length ?? 0);
         return BytesPerRecord + (sizeof(char) * (headerChars + keyChars + (record.Value?.Text.Length ?? 0)));
     }
 
-    private ShownRecord Remove(LinkedListNode<ShownRecord> node)
+    private ShownRecord RemoveFound(LinkedListNode<ShownRecord> node)
     {
         _found.Remove(node);
         _foundBytes -= node.Value.Bytes;

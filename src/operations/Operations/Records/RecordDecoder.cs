@@ -25,7 +25,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
 
     private const int NoSuchSchema = 40403;
 
-    private static readonly TimeSpan ProblemsLast = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan FailureCacheTime = TimeSpan.FromSeconds(10);
 
     private readonly ConcurrentDictionary<(int? Id, Guid? Guid), KnownSchema> _schemas = new();
     private readonly ConcurrentDictionary<string, TopicMask> _masks = new();
@@ -33,8 +33,8 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
     internal async ValueTask<ShownRecord> DecodeAsync(RawRecord raw, PartFormat keyFormat, PartFormat valueFormat, CancellationToken cancellation)
     {
         var record = raw.Record;
-        var mask = masks is null ? null : await MaskOfAsync(record.Topic, masks, cancellation).ConfigureAwait(false);
-        IReadOnlyList<ShownHeader> headers = record.Headers.Count == 0 ? [] : HeadersOf(record, mask);
+        var mask = masks is null ? null : await GetOrLoadMaskAsync(record.Topic, masks, cancellation).ConfigureAwait(false);
+        IReadOnlyList<ShownHeader> headers = record.Headers.Count == 0 ? [] : DecodeHeaders(record, mask);
         ShownPart? key, value;
         string? meaning;
         var isAutomatic = keyFormat == PartFormat.Automatic && valueFormat == PartFormat.Automatic;
@@ -50,12 +50,12 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         }
         else
         {
-            key = await ShowAsync(record, isKey: true, keyFormat, mask?.Key, cancellation).ConfigureAwait(false);
-            value = await ShowAsync(record, isKey: false, valueFormat, mask?.Value, cancellation).ConfigureAwait(false);
+            key = await DecodeAndMaskPartAsync(record, isKey: true, keyFormat, mask?.Key, cancellation).ConfigureAwait(false);
+            value = await DecodeAndMaskPartAsync(record, isKey: false, valueFormat, mask?.Value, cancellation).ConfigureAwait(false);
             meaning = key switch
             {
-                { Format: PartFormat.Json } => InternalRecords.Meaning(record.Topic, key.Text, value?.Text),
-                { Format: PartFormat.Text } => InternalRecords.MeaningOfConnect(record.Topic, key.Text, value?.Text),
+                { Format: PartFormat.Json } => InternalRecords.ExplainJsonRecord(record.Topic, key.Text, value?.Text),
+                { Format: PartFormat.Text } => InternalRecords.ExplainConnectRecord(record.Topic, key.Text, value?.Text),
                 _ => null,
             };
         }
@@ -80,7 +80,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         return decoded.Key is { IsMasked: true };
     }
 
-    private static List<ShownHeader> HeadersOf(ConsumedRecord<byte[], byte[]> record, TopicMask? mask) =>
+    private static List<ShownHeader> DecodeHeaders(ConsumedRecord<byte[], byte[]> record, TopicMask? mask) =>
     [
         .. record.Headers
             .Select(header => new ShownHeader(header.Key, DecodeHeaderValue(header.Value)))
@@ -97,7 +97,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         return Texts.Read(value) ?? $"0x{Convert.ToHexStringLower(value)}";
     }
 
-    private async ValueTask<TopicMask> MaskOfAsync(string topic, MaskRules rules, CancellationToken cancellation)
+    private async ValueTask<TopicMask> GetOrLoadMaskAsync(string topic, MaskRules rules, CancellationToken cancellation)
     {
         if (!_masks.TryGetValue(topic, out var mask) || mask.IsOutdated)
         {
@@ -108,7 +108,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         return mask;
     }
 
-    private async ValueTask<ShownPart?> ShowAsync(
+    private async ValueTask<ShownPart?> DecodeAndMaskPartAsync(
         ConsumedRecord<byte[], byte[]> record, bool isKey, PartFormat format, PartMask? mask, CancellationToken cancellation)
     {
         if (mask is not null)
@@ -162,28 +162,28 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
     {
         if (format is not (PartFormat.Automatic or PartFormat.Avro or PartFormat.Protobuf or PartFormat.JsonSchema))
         {
-            return As(bytes, format);
+            return DecodeAs(bytes, format);
         }
 
         if ((header is null || !SchemaFrame.TryRead(header, SchemaFormat.Avro, out var frame, out _))
             && !SchemaFrame.TryRead(bytes, SchemaFormat.Avro, out frame, out _))
         {
-            return format == PartFormat.Automatic ? Guess(bytes) : Bytes(bytes, "No id of a schema stands before the data or in a header.");
+            return format == PartFormat.Automatic ? DecodeWithGuessedFormat(bytes) : ShowAsHex(bytes, "No id of a schema stands before the data or in a header.");
         }
 
-        var schema = await FindAsync(frame!, cancellation).ConfigureAwait(false);
+        var schema = await GetOrLoadSchemaAsync(frame!, cancellation).ConfigureAwait(false);
         if (schema.Schema is { } registered)
         {
-            return Read(bytes, header, registered, schema);
+            return DecodeWithSchema(bytes, header, registered, schema);
         }
 
         // An 8-byte number may also begin with a zero byte. If the registry supplies no schema, assume that it is a number.
         if (header is null && bytes.Length == sizeof(long) && format == PartFormat.Automatic)
         {
-            return Guess(bytes) with { IsUnread = !schema.IsUnknown };
+            return DecodeWithGuessedFormat(bytes) with { IsUnread = !schema.IsUnknown };
         }
 
-        return Bytes(bytes, schema.Problem!) with
+        return ShowAsHex(bytes, schema.Problem!) with
         {
             SchemaId = frame!.Id,
             LacksSchema = schema.IsUnknown || schema.LacksResponse,
@@ -194,7 +194,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
     private static byte[]? FindHeader(ConsumedRecord<byte[], byte[]> record, string name) =>
         record.Headers.LastOrDefault(header => header.Key == name).Value;
 
-    private static ShownPart Read(byte[] bytes, byte[]? header, RegisteredSchema registered, KnownSchema schema)
+    private static ShownPart DecodeWithSchema(byte[] bytes, byte[]? header, RegisteredSchema registered, KnownSchema schema)
     {
         var format = RecordWriter.FormatOf(registered);
         try
@@ -208,7 +208,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
                 }
             }
 
-            var (reader, shape) = schema.ReaderOf(frame!.MessageIndexes);
+            var (reader, shape) = schema.GetOrCreateReader(frame!.MessageIndexes);
             var buffer = new ArrayBufferWriter<byte>(Math.Max(256, bytes.Length));
             using (var json = new Utf8JsonWriter(buffer, PlainJson))
             {
@@ -227,7 +227,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         }
         catch (Exception e) when (e is FormatException or InvalidOperationException or JsonException)
         {
-            return Bytes(bytes, $"The data does not fit schema {registered.Id}: {e.Message}") with
+            return ShowAsHex(bytes, $"The data does not fit schema {registered.Id}: {e.Message}") with
             {
                 SchemaId = registered.Id,
                 SchemaName = registered.Schema.Name,
@@ -236,7 +236,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         }
     }
 
-    private async ValueTask<KnownSchema> FindAsync(SchemaFrame frame, CancellationToken cancellation)
+    private async ValueTask<KnownSchema> GetOrLoadSchemaAsync(SchemaFrame frame, CancellationToken cancellation)
     {
         var key = (frame.Id, frame.Guid);
         if (_schemas.TryGetValue(key, out var known) && !known.IsOutdated)
@@ -275,7 +275,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
     }
 
     /// <summary>What bytes without a schema most likely are.</summary>
-    private static ShownPart Guess(byte[] bytes)
+    private static ShownPart DecodeWithGuessedFormat(byte[] bytes)
     {
         var json = RecordJson.Trim(bytes);
         if (IsJson(json) && Texts.Read(json) is { } jsonText)
@@ -291,17 +291,17 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         return ReadPacked(bytes, PartFormat.MessagePack, anyValue: false)
             ?? ReadPacked(bytes, PartFormat.Cbor, anyValue: false)
             ?? ReadNumber(bytes, null)
-            ?? Bytes(bytes, "The bytes are neither text nor a known format.");
+            ?? ShowAsHex(bytes, "The bytes are neither text nor a known format.");
     }
 
-    private static ShownPart As(byte[] bytes, PartFormat format) => format switch
+    private static ShownPart DecodeAs(byte[] bytes, PartFormat format) => format switch
     {
         PartFormat.Text => new ShownPart(format, Encoding.UTF8.GetString(bytes), bytes.Length),
         PartFormat.Json => DecodeAsJson(bytes),
         PartFormat.Base64 => new ShownPart(format, Convert.ToBase64String(bytes), bytes.Length),
-        PartFormat.Integer or PartFormat.Decimal => ReadNumber(bytes, format) ?? Bytes(bytes, $"{bytes.Length} bytes are no such number."),
-        PartFormat.MessagePack or PartFormat.Cbor => ReadPacked(bytes, format, anyValue: true) ?? Bytes(bytes, $"The data is no {format}."),
-        _ => Bytes(bytes, null),
+        PartFormat.Integer or PartFormat.Decimal => ReadNumber(bytes, format) ?? ShowAsHex(bytes, $"{bytes.Length} bytes are no such number."),
+        PartFormat.MessagePack or PartFormat.Cbor => ReadPacked(bytes, format, anyValue: true) ?? ShowAsHex(bytes, $"The data is no {format}."),
+        _ => ShowAsHex(bytes, null),
     };
 
     private static ShownPart DecodeAsJson(byte[] bytes)
@@ -309,13 +309,13 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         var json = RecordJson.Trim(bytes);
         if (!IsJson(json, anyValue: true))
         {
-            return Bytes(bytes, "The data is no JSON.");
+            return ShowAsHex(bytes, "The data is no JSON.");
         }
 
         return new ShownPart(PartFormat.Json, Encoding.UTF8.GetString(json), bytes.Length);
     }
 
-    private static ShownPart Bytes(byte[] bytes, string? problem) =>
+    private static ShownPart ShowAsHex(byte[] bytes, string? problem) =>
         new(PartFormat.Hex, Convert.ToHexStringLower(bytes), bytes.Length) { Problem = problem };
 
     /// <param name="anyValue">
@@ -387,10 +387,10 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
     private sealed record KnownSchema(RegisteredSchema? Schema, string? Problem)
     {
         private readonly ConcurrentDictionary<string, (IJsonReader, SchemaShape)> _readers = new();
-        private readonly long _since = Environment.TickCount64;
+        private readonly long _loadedAtMs = Environment.TickCount64;
 
         /// <summary>Whether the registry is to be asked again: it may respond, or have the schema, by now.</summary>
-        public bool IsOutdated => Schema is null && Environment.TickCount64 - _since > ProblemsLast.TotalMilliseconds;
+        public bool IsOutdated => Schema is null && Environment.TickCount64 - _loadedAtMs > FailureCacheTime.TotalMilliseconds;
 
         /// <summary>No registry has responded.</summary>
         public bool LacksResponse { get; init; }
@@ -398,7 +398,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         /// <summary>The registry has responded that it has no such schema.</summary>
         public bool IsUnknown { get; init; }
 
-        public (IJsonReader Reader, SchemaShape Shape) ReaderOf(IReadOnlyList<int> messageIndexes) => _readers.GetOrAdd(
+        public (IJsonReader Reader, SchemaShape Shape) GetOrCreateReader(IReadOnlyList<int> messageIndexes) => _readers.GetOrAdd(
             string.Join(',', messageIndexes),
             static (_, state) => CreateReader(state.Schema, state.Indexes),
             (Schema: Schema!, Indexes: messageIndexes));
@@ -410,7 +410,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
                 AvroSchema avro => new AvroJsonCodec(avro.Type, isPlain: true),
                 _ => registered.Schema.CreateJsonCodec(indexes),
             };
-            return (reader, new SchemaShape(registered, (registered.Schema as ProtobufSchema)?.ShapeOf(indexes)));
+            return (reader, new SchemaShape(registered, (registered.Schema as ProtobufSchema)?.GetMessageShape(indexes)));
         }
     }
 }

@@ -25,15 +25,15 @@ public static class RecordExport
             json.WriteString("topic", record.Topic);
             json.WriteNumber("partition", record.Partition);
             json.WriteNumber("offset", record.Offset);
-            json.WriteString("time", Moment(record.Time));
-            Write(json, "key", Unsplit(record.Key));
+            json.WriteString("time", FormatTime(record.Time));
+            WritePart(json, "key", RestoreWholeKey(record.Key));
             if (record.Key?.Window is { } window)
             {
-                Write(json, "windowKey", record.Key);
-                json.WriteString("window", Interval(window));
+                WritePart(json, "windowKey", record.Key);
+                json.WriteString("window", FormatWindow(window));
             }
 
-            Write(json, "value", record.Value);
+            WritePart(json, "value", record.Value);
             if (record.Damage is not null)
             {
                 json.WriteString("damage", record.Damage);
@@ -62,11 +62,11 @@ public static class RecordExport
     /// <summary>The record as a row under <see cref="CsvHead"/>. No text in it becomes a formula when a spreadsheet opens the file.</summary>
     public static string CsvLine(ShownRecord record)
     {
-        var key = Cell(WithWindow(Unsplit(record.Key)));
-        var value = Cell(record.Value?.Text);
-        var headers = Cell(string.Join('\n', record.Headers.Select(header => $"{header.Name}={header.Value}")));
+        var key = FormatCsvCell(FormatKeyWithWindow(RestoreWholeKey(record.Key)));
+        var value = FormatCsvCell(record.Value?.Text);
+        var headers = FormatCsvCell(string.Join('\n', record.Headers.Select(header => $"{header.Name}={header.Value}")));
         return string.Create(
-            CultureInfo.InvariantCulture, $"{record.Partition},{record.Offset},{Moment(record.Time)},{key},{value},{headers}\r\n");
+            CultureInfo.InvariantCulture, $"{record.Partition},{record.Offset},{FormatTime(record.Time)},{key},{value},{headers}\r\n");
     }
 
     /// <summary>Escapes a string so that no spreadsheet treats it as a formula. Numbers stay unchanged.</summary>
@@ -99,7 +99,7 @@ public static class RecordExport
         return escaped.ToString();
     }
 
-    internal static string Cell(string? text)
+    internal static string FormatCsvCell(string? text)
     {
         if (string.IsNullOrEmpty(text))
         {
@@ -117,7 +117,7 @@ public static class RecordExport
     private static bool IsNumber(string text) => double.TryParse(
         text, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent, CultureInfo.InvariantCulture, out _);
 
-    private static void Write(Utf8JsonWriter json, string name, ShownPart? part)
+    private static void WritePart(Utf8JsonWriter json, string name, ShownPart? part)
     {
         json.WritePropertyName(name);
         if (part is null)
@@ -137,11 +137,11 @@ public static class RecordExport
     }
 
     /// <summary>An export keeps all bytes of a windowed key: the window is only a guess, and without it the key differs.</summary>
-    private static ShownPart? Unsplit(ShownPart? key) => key?.Hex is { } hex ? new ShownPart(PartFormat.Hex, hex, key.Bytes) : key;
+    private static ShownPart? RestoreWholeKey(ShownPart? key) => key?.Hex is { } hex ? new ShownPart(PartFormat.Hex, hex, key.Bytes) : key;
 
-    internal static string? WithWindow(ShownPart? key) => key?.Window is { } window ? $"{key.Text}@{Interval(window)}" : key?.Text;
+    internal static string? FormatKeyWithWindow(ShownPart? key) => key?.Window is { } window ? $"{key.Text}@{FormatWindow(window)}" : key?.Text;
 
-    private static string Interval(KeyWindow window) => window.End is { } end ? $"{Moment(window.Start)}/{Moment(end)}" : Moment(window.Start);
+    private static string FormatWindow(KeyWindow window) => window.End is { } end ? $"{FormatTime(window.Start)}/{FormatTime(end)}" : FormatTime(window.Start);
 
-    private static string Moment(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);
+    private static string FormatTime(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);
 }

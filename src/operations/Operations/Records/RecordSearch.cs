@@ -14,7 +14,7 @@ internal sealed class RecordSearch(
     RecordQuery query, SearchBounds bounds, WindowReader windows, RecordDecoder decoder, IProgress<SearchProgress>? progress, MemoryReservation? memory)
 {
     /// <summary>The estimated size of the ranges that are read in one go.</summary>
-    private const int StretchBytes = 32 << 20;
+    private const int MaxBytesPerRead = 32 << 20;
 
     /// <summary>The first ranges together have about this many records, because the size of records is not known yet.</summary>
     private const int FirstRecords = 100;
@@ -27,13 +27,13 @@ internal sealed class RecordSearch(
     private readonly Dictionary<int, PartitionSearch> _partitions =
         bounds.Ranges.ToDictionary(range => range.Key, range => new PartitionSearch(range.Key, range.Value.From, range.Value.To, query, memory));
 
-    private readonly long _offsets = bounds.Ranges.Values.Sum(range => range.To - range.From);
-    private readonly long _since = Stopwatch.GetTimestamp();
+    private readonly long _totalOffsets = bounds.Ranges.Values.Sum(range => range.To - range.From);
+    private readonly long _startTimestamp = Stopwatch.GetTimestamp();
     private readonly List<ShownRecord> _found = [];
     private long _reportAt;
     private long _foundBytes;
-    private long _records;
-    private long _bytes;
+    private long _recordsRead;
+    private long _bytesRead;
 
     private bool HasEnough => query.IsEnough(_found.Count, _foundBytes);
 
@@ -42,15 +42,15 @@ internal sealed class RecordSearch(
         using var cancelOrStop = CancellationTokenSource.CreateLinkedTokenSource(cancellation, stop);
         try
         {
-            while (!HasEnough && Choose(_partitions.Values) is { } next)
+            while (!HasEnough && ChooseNextPartition(_partitions.Values) is { } next)
             {
                 if (next.HasFound)
                 {
-                    Take(next);
+                    TakeNextRecord(next);
                 }
                 else
                 {
-                    await ReadAsync(cancelOrStop.Token).ConfigureAwait(ServiceThreads.IsCurrent);
+                    await ReadNextRangesAsync(cancelOrStop.Token).ConfigureAwait(ServiceThreads.IsCurrent);
                 }
             }
         }
@@ -62,19 +62,19 @@ internal sealed class RecordSearch(
             }
 
             // Return all that was found, although the unsearched part may hold records that sort before them.
-            while (!HasEnough && Choose(_partitions.Values.Where(partition => partition.HasFound)) is { } next)
+            while (!HasEnough && ChooseNextPartition(_partitions.Values.Where(partition => partition.HasFound)) is { } next)
             {
-                Take(next);
+                TakeNextRecord(next);
             }
         }
 
         var nextOffsets = _partitions.ToDictionary(partition => partition.Key, partition => partition.Value.Next);
-        return new RecordPage(State(_found), GetEndReason(), nextOffsets, bounds.Unavailable, bounds.Guess);
+        return new RecordPage(CreateProgress(_found), GetEndReason(), nextOffsets, bounds.Unavailable, bounds.Guess);
     }
 
     private SearchEnd GetEndReason()
     {
-        if (Choose(_partitions.Values) is null)
+        if (ChooseNextPartition(_partitions.Values) is null)
         {
             return SearchEnd.Complete;
         }
@@ -83,7 +83,7 @@ internal sealed class RecordSearch(
     }
 
     /// <summary>Reads the next range of all partitions that have no found record.</summary>
-    private Task ReadAsync(CancellationToken cancellation)
+    private Task ReadNextRangesAsync(CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
         var partitionsToRead = _partitions.Values.Where(partition => !partition.HasFound && !partition.IsSearched).ToList();
@@ -94,45 +94,45 @@ internal sealed class RecordSearch(
         }
 
         return windows.ReadAsync(
-            partitionsToRead.ToDictionary(search => search.Partition, search => search.Advance(firstSize, StretchBytes / partitionsToRead.Count)),
-            raw => AddAsync(raw, cancellation),
+            partitionsToRead.ToDictionary(search => search.Partition, search => search.Advance(firstSize, MaxBytesPerRead / partitionsToRead.Count)),
+            raw => DecodeAndAddAsync(raw, cancellation),
             partition => _partitions[partition].Complete(),
             cancellation);
     }
 
-    private async ValueTask<bool> AddAsync(RawRecord raw, CancellationToken cancellation)
+    private async ValueTask<bool> DecodeAndAddAsync(RawRecord raw, CancellationToken cancellation)
     {
         var decodingBytes = DecodingBytesPerByte * ((raw.Record.Key?.Length ?? 0) + (raw.Record.Value?.Length ?? 0));
         memory?.Grow(decodingBytes);
         var record = await decoder.DecodeAsync(raw, query.KeyFormat, query.ValueFormat, cancellation).ConfigureAwait(ServiceThreads.IsCurrent);
         memory?.Shrink(decodingBytes);
-        _records++;
-        _bytes += record.Bytes;
+        _recordsRead++;
+        _bytesRead += record.Bytes;
         var wantsMore = _partitions[record.Partition].Add(record);
         if (progress is not null && Environment.TickCount64 >= _reportAt)
         {
             _reportAt = Environment.TickCount64 + ReportEveryMs;
-            progress.Report(State([.. _found.Concat(_partitions.Values.SelectMany(partition => partition.Found)).Take(query.MaxRecords)]));
+            progress.Report(CreateProgress([.. _found.Concat(_partitions.Values.SelectMany(partition => partition.Found)).Take(query.MaxRecords)]));
         }
 
         return wantsMore;
     }
 
-    private void Take(PartitionSearch partition)
+    private void TakeNextRecord(PartitionSearch partition)
     {
         _found.Add(partition.Take());
         _foundBytes += _found[^1].Bytes;
     }
 
-    private SearchProgress State(IReadOnlyList<ShownRecord> found)
+    private SearchProgress CreateProgress(IReadOnlyList<ShownRecord> found)
     {
         var offsetsLeft = _partitions.Values.Sum(partition => partition.Left);
-        var searchedShare = 1 - ((double)offsetsLeft / Math.Max(1, _offsets));
-        return new(_records, _bytes, searchedShare, Stopwatch.GetElapsedTime(_since), found);
+        var searchedShare = 1 - ((double)offsetsLeft / Math.Max(1, _totalOffsets));
+        return new(_recordsRead, _bytesRead, searchedShare, Stopwatch.GetElapsedTime(_startTimestamp), found);
     }
 
     /// <summary>Chooses the next partition in time order. It either has a found record, or must be searched first.</summary>
-    private PartitionSearch? Choose(IEnumerable<PartitionSearch> searches)
+    private PartitionSearch? ChooseNextPartition(IEnumerable<PartitionSearch> searches)
     {
         PartitionSearch? chosen = null;
         foreach (var search in searches.Where(search => search.HasFound || !search.IsSearched))

@@ -20,7 +20,7 @@ public sealed class RecordTail : IAsyncDisposable
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
     /// <summary>How many records a step may pass through the filter for each record to show.</summary>
-    private const int FilteredForOne = 100;
+    private const int MaxReadsPerMatch = 100;
 
     private const int MaxStepBytes = 8 << 20;
 
@@ -29,7 +29,7 @@ public sealed class RecordTail : IAsyncDisposable
     private readonly RecordDecoder _decoder;
     private readonly RecordQuery _query;
     private readonly Dictionary<int, long> _positions;
-    private double _recordBytes = 1024;
+    private double _averageRecordBytes = 1024;
 
     internal RecordTail(TopicReader reader, WindowReader windows, RecordDecoder decoder, RecordQuery query, Dictionary<int, long> positions)
     {
@@ -46,11 +46,11 @@ public sealed class RecordTail : IAsyncDisposable
     {
         for (var waited = TimeSpan.Zero; waited < MaxWait; waited += Pause)
         {
-            var ends = await _reader.EndsAsync(_query.Topic, _positions.Keys, cancellation).ConfigureAwait(false);
+            var ends = await _reader.ReadEndOffsetsAsync(_query.Topic, _positions.Keys, cancellation).ConfigureAwait(false);
             var advancedEnds = ends.Where(end => end.Value > _positions[end.Key]).ToDictionary();
             if (advancedEnds.Count > 0)
             {
-                return await _reader.Scheduler.Run(() => ReadAsync(advancedEnds, cancellation), cancellation).ConfigureAwait(false);
+                return await _reader.Scheduler.Run(() => ReadStepAsync(advancedEnds, cancellation), cancellation).ConfigureAwait(false);
             }
 
             await Task.Delay(Pause, cancellation).ConfigureAwait(false);
@@ -61,11 +61,11 @@ public sealed class RecordTail : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _windows.DisposeAsync();
 
-    private async Task<TailStep> ReadAsync(Dictionary<int, long> ends, CancellationToken cancellation)
+    private async Task<TailStep> ReadStepAsync(Dictionary<int, long> ends, CancellationToken cancellation)
     {
         // Read the newest records, and share the budget equally among the partitions that have new ones.
-        var readsPerMatch = _query.Filter.IsEmpty ? 1L : FilteredForOne;
-        var budget = Math.Min(_query.MaxRecords * readsPerMatch, (long)(MaxStepBytes / _recordBytes));
+        var readsPerMatch = _query.Filter.IsEmpty ? 1L : MaxReadsPerMatch;
+        var budget = Math.Min(_query.MaxRecords * readsPerMatch, (long)(MaxStepBytes / _averageRecordBytes));
         var share = Math.Max(1, budget / ends.Count);
         var records = new List<ShownRecord>();
         var searched = 0L;
@@ -95,7 +95,7 @@ public sealed class RecordTail : IAsyncDisposable
 
         if (searched > 0)
         {
-            _recordBytes = Math.Max(64, (double)bytes / searched);
+            _averageRecordBytes = Math.Max(64, (double)bytes / searched);
         }
 
         return new TailStep([.. records.OrderBy(record => record.Time).TakeLast(_query.MaxRecords)], Math.Max(arrived, searched), searched);

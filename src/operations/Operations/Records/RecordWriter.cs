@@ -59,7 +59,7 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
             case PartFormat.Text or PartFormat.Automatic:
                 return Encoding.UTF8.GetBytes(text);
             case PartFormat.Json:
-                using (Parse(text))
+                using (ParseJson(text))
                 {
                     return Encoding.UTF8.GetBytes(text);
                 }
@@ -73,7 +73,7 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
             case PartFormat.Base64:
                 return Convert.FromBase64String(text);
             case PartFormat.Avro or PartFormat.Protobuf or PartFormat.JsonSchema:
-                using (var json = Parse(text))
+                using (var json = ParseJson(text))
                 {
                     return Encode(json.RootElement, schema ?? throw new FormatException("No schema is registered for this."), isShown);
                 }
@@ -200,7 +200,7 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
         return bytes.WrittenSpan.ToArray();
     }
 
-    private static JsonDocument Parse(string text)
+    private static JsonDocument ParseJson(string text)
     {
         try
         {

@@ -130,7 +130,7 @@ internal static partial class Texts
     }
 
     /// <summary>Decodes UTF-8; null if the bytes are not readable text. Terminal colour codes are allowed, because logs have them.</summary>
-    public static string? Read(ReadOnlySpan<byte> bytes) => !HasControls(bytes) && Utf8.IsValid(bytes) ? Encoding.UTF8.GetString(bytes) : null;
+    public static string? Read(ReadOnlySpan<byte> bytes) => !HasControlCharacters(bytes) && Utf8.IsValid(bytes) ? Encoding.UTF8.GetString(bytes) : null;
 
     /// <summary>JSON with emojis as themselves, so that people can read and search them. System.Text.Json always escapes them.</summary>
     public static string OfJson(ReadOnlySpan<byte> json) =>
@@ -139,7 +139,7 @@ internal static partial class Texts
     [GeneratedRegex(@"\\\\|\\uD[89AB][0-9A-F]{2}\\uD[C-F][0-9A-F]{2}")]
     private static partial Regex Escapes();
 
-    private static bool HasControls(ReadOnlySpan<byte> bytes)
+    private static bool HasControlCharacters(ReadOnlySpan<byte> bytes)
     {
         for (var at = bytes.IndexOfAny(Controls); at >= 0; at = bytes.IndexOfAny(Controls))
         {

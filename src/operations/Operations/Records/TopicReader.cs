@@ -31,7 +31,7 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry, 
     public async Task<RecordPage> SearchAsync(
         RecordQuery query, IProgress<SearchProgress>? progress = null, CancellationToken cancellation = default, CancellationToken stop = default)
     {
-        var bounds = await BoundsAsync(query, cancellation).ConfigureAwait(false);
+        var bounds = await FindSearchBoundsAsync(query, cancellation).ConfigureAwait(false);
         RecordPage page;
         await using (var windows = new WindowReader(client, query.Topic, bounds.Ranges.Count))
         {
@@ -58,7 +58,7 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry, 
         RecordQuery query, bool follow, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         var isFromNow = query is { Start: RecordStart.Newest, From: null };
-        var (bounds, unavailable, _) = await BoundsAsync(
+        var (bounds, unavailable, _) = await FindSearchBoundsAsync(
             query with { Filter = isFromNow ? RecordFilter.None : query.Filter, MayGuess = false }, cancellation).ConfigureAwait(false);
         if (unavailable.Count > 0)
         {
@@ -100,7 +100,7 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry, 
     /// <exception cref="ClientException">There is no such topic, or the cluster does not respond.</exception>
     public async Task<RecordTail> FollowAsync(RecordQuery query, CancellationToken cancellation = default)
     {
-        var (bounds, _, _) = await BoundsAsync(query with { Start = RecordStart.Newest, From = null, Filter = RecordFilter.None }, cancellation)
+        var (bounds, _, _) = await FindSearchBoundsAsync(query with { Start = RecordStart.Newest, From = null, Filter = RecordFilter.None }, cancellation)
             .ConfigureAwait(false);
         return new RecordTail(
             this, new WindowReader(client, query.Topic, bounds.Count), _decoder, query,
@@ -127,12 +127,12 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry, 
     }
 
     /// <summary>The end offset of each partition that responds.</summary>
-    internal async Task<IReadOnlyDictionary<int, long>> EndsAsync(
+    internal async Task<IReadOnlyDictionary<int, long>> ReadEndOffsetsAsync(
         string topic, IReadOnlyCollection<int> partitions, CancellationToken cancellation) =>
-        (await OffsetsAsync(topic, partitions, OffsetSpec.Latest, cancellation).ConfigureAwait(false))
+        (await ListOffsetsAsync(topic, partitions, OffsetSpec.Latest, cancellation).ConfigureAwait(false))
             .ToDictionary(pair => pair.Key, pair => pair.Value ?? 0);
 
-    private async Task<SearchBounds> BoundsAsync(RecordQuery query, CancellationToken cancellation)
+    private async Task<SearchBounds> FindSearchBoundsAsync(RecordQuery query, CancellationToken cancellation)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(query.MaxRecords, 1);
         ArgumentOutOfRangeException.ThrowIfNegative(query.Offset);
@@ -221,13 +221,13 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry, 
         return new SearchBounds(ranges, [.. responded[false]], guess);
 
         async Task<IReadOnlyDictionary<int, long?>?> RequestOffsetsAsync(OffsetSpec? spec) =>
-            spec is null ? null : await OffsetsAsync(query.Topic, partitions, spec.Value, cancellation).ConfigureAwait(false);
+            spec is null ? null : await ListOffsetsAsync(query.Topic, partitions, spec.Value, cancellation).ConfigureAwait(false);
     }
 
     private static OffsetSpec? ToOffsetSpec(DateTimeOffset? time) => time is null ? null : OffsetSpec.At(time.Value);
 
     /// <returns>Omits partitions that do not respond. An offset is null if no record has the requested time or a later one.</returns>
-    private async Task<IReadOnlyDictionary<int, long?>> OffsetsAsync(
+    private async Task<IReadOnlyDictionary<int, long?>> ListOffsetsAsync(
         string topic, IReadOnlyCollection<int> partitions, OffsetSpec spec, CancellationToken cancellation)
     {
         var found = await client.Admin.ListOffsetsAsync(

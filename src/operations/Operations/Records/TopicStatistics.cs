@@ -57,7 +57,7 @@ public sealed record TopicStatistics(
     {
         var keys = records.Select(record => record.Key).OfType<ShownPart>().ToList();
         var values = records.Select(record => record.Value).OfType<ShownPart>().ToList();
-        var keyCounts = keys.Where(key => !key.IsMasked).CountBy(key => RecordExport.WithWindow(key)!).ToList();
+        var keyCounts = keys.Where(key => !key.IsMasked).CountBy(key => RecordExport.FormatKeyWithWindow(key)!).ToList();
         var frequentKeys = keyCounts.Where(key => key.Value > 1)
             .OrderByDescending(key => key.Value)
             .ThenBy(key => key.Key, StringComparer.Ordinal)

@@ -14,7 +14,7 @@ public sealed class WindowReader(MilenaClient client, string topic, int partitio
     private const int MaxResponseBytes = 16 << 20;
 
     /// <summary>How long to wait for records before checking the positions: the end of a range may no longer hold any record.</summary>
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan PositionCheckInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly Consumer<byte[], byte[]> _consumer = client.CreateConsumer<byte[], byte[]>(options: new ConsumerOptions
     {
@@ -27,7 +27,7 @@ public sealed class WindowReader(MilenaClient client, string topic, int partitio
     });
 
     /// <summary>The exclusive end offset of each range that is still being read.</summary>
-    private readonly Dictionary<int, long> _open = [];
+    private readonly Dictionary<int, long> _openRanges = [];
 
     /// <summary>Reads the ranges and passes on each record, to be counted or searched.</summary>
     /// <param name="windows">The first offset and the exclusive end offset of each partition.</param>
@@ -43,7 +43,7 @@ public sealed class WindowReader(MilenaClient client, string topic, int partitio
         {
             if (!await take(record).ConfigureAwait(ServiceThreads.IsCurrent))
             {
-                Close(record.Record.Partition, done);
+                CloseRange(record.Record.Partition, done);
             }
         }
     }
@@ -52,12 +52,12 @@ public sealed class WindowReader(MilenaClient client, string topic, int partitio
     public async IAsyncEnumerable<RawRecord> StreamAsync(
         IReadOnlyDictionary<int, (long From, long To)> windows, Action<int> done, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        _open.Clear();
+        _openRanges.Clear();
         foreach (var (partition, (from, to)) in windows)
         {
             if (from < to)
             {
-                _open[partition] = to;
+                _openRanges[partition] = to;
             }
             else
             {
@@ -65,14 +65,14 @@ public sealed class WindowReader(MilenaClient client, string topic, int partitio
             }
         }
 
-        _consumer.Assign(_open.ToDictionary(pair => new TopicPartition(topic, pair.Key), pair => windows[pair.Key].From));
-        while (_open.Count > 0)
+        _consumer.Assign(_openRanges.ToDictionary(pair => new TopicPartition(topic, pair.Key), pair => windows[pair.Key].From));
+        while (_openRanges.Count > 0)
         {
-            foreach (var record in await NextAsync(cancellation).ConfigureAwait(ServiceThreads.IsCurrent))
+            foreach (var record in await ReadNextBatchAsync(cancellation).ConfigureAwait(ServiceThreads.IsCurrent))
             {
                 var partition = record.Record.Partition;
                 var offset = record.Record.Offset;
-                if (!_open.TryGetValue(partition, out var to))
+                if (!_openRanges.TryGetValue(partition, out var to))
                 {
                     continue;
                 }
@@ -84,22 +84,22 @@ public sealed class WindowReader(MilenaClient client, string topic, int partitio
 
                 if (offset >= to - 1)
                 {
-                    Close(partition, done);
+                    CloseRange(partition, done);
                 }
             }
 
-            foreach (var partition in _open.Where(pair => HasPassed(pair.Key, pair.Value)).Select(pair => pair.Key).ToList())
+            foreach (var partition in _openRanges.Where(pair => HasPassed(pair.Key, pair.Value)).Select(pair => pair.Key).ToList())
             {
-                Close(partition, done);
+                CloseRange(partition, done);
             }
         }
     }
 
     public ValueTask DisposeAsync() => _consumer.DisposeAsync();
 
-    private void Close(int partition, Action<int> done)
+    private void CloseRange(int partition, Action<int> done)
     {
-        if (_open.Remove(partition))
+        if (_openRanges.Remove(partition))
         {
             _consumer.Unassign(new TopicPartition(topic, partition));
             done(partition);
@@ -109,19 +109,19 @@ public sealed class WindowReader(MilenaClient client, string topic, int partitio
     private bool HasPassed(int partition, long to) => _consumer.Position(new TopicPartition(topic, partition)) >= to;
 
     /// <returns>Empty when the ranges hold no more records.</returns>
-    private async ValueTask<IReadOnlyList<RawRecord>> NextAsync(CancellationToken cancellation)
+    private async ValueTask<IReadOnlyList<RawRecord>> ReadNextBatchAsync(CancellationToken cancellation)
     {
         using var noMore = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var next = _consumer.NextBatchAsync(noMore.Token).AsTask();
         while (!next.IsCompleted)
         {
-            var completed = await Task.WhenAny(next, Task.Delay(Pause, noMore.Token)).ConfigureAwait(ServiceThreads.IsCurrent);
+            var completed = await Task.WhenAny(next, Task.Delay(PositionCheckInterval, noMore.Token)).ConfigureAwait(ServiceThreads.IsCurrent);
             if (completed == next)
             {
                 break;
             }
 
-            if (_open.All(pair => HasPassed(pair.Key, pair.Value)))
+            if (_openRanges.All(pair => HasPassed(pair.Key, pair.Value)))
             {
                 await noMore.CancelAsync().ConfigureAwait(ServiceThreads.IsCurrent);
             }
@@ -137,7 +137,7 @@ public sealed class WindowReader(MilenaClient client, string topic, int partitio
         }
         catch (OffsetLostException e)
         {
-            return await ResumeAsync(e, cancellation).ConfigureAwait(ServiceThreads.IsCurrent);
+            return await ResumeAfterLostOffsetAsync(e, cancellation).ConfigureAwait(ServiceThreads.IsCurrent);
         }
         catch (UnreadableRecordException e)
         {
@@ -153,7 +153,7 @@ public sealed class WindowReader(MilenaClient client, string topic, int partitio
     }
 
     /// <summary>Goes on where the log was truncated, or else where it starts now.</summary>
-    private async Task<IReadOnlyList<RawRecord>> ResumeAsync(OffsetLostException lost, CancellationToken cancellation)
+    private async Task<IReadOnlyList<RawRecord>> ResumeAfterLostOffsetAsync(OffsetLostException lost, CancellationToken cancellation)
     {
         long next;
         if (lost.EndOffset is { } end)
@@ -163,11 +163,11 @@ public sealed class WindowReader(MilenaClient client, string topic, int partitio
         }
         else
         {
-            next = await FindStartAsync(lost.Partition, cancellation).ConfigureAwait(ServiceThreads.IsCurrent);
+            next = await FindLogStartOffsetAsync(lost.Partition, cancellation).ConfigureAwait(ServiceThreads.IsCurrent);
         }
 
         _consumer.Seek(lost.Partition, next);
-        if (lost.Offset is not { } from || from >= next || !_open.TryGetValue(lost.Partition.Partition, out var to))
+        if (lost.Offset is not { } from || from >= next || !_openRanges.TryGetValue(lost.Partition.Partition, out var to))
         {
             return [];
         }
@@ -177,7 +177,7 @@ public sealed class WindowReader(MilenaClient client, string topic, int partitio
         return [new RawRecord(record, reason) { DeletedOffsets = Math.Max(1, Math.Min(next, to) - from) }];
     }
 
-    private async Task<long> FindStartAsync(TopicPartition partition, CancellationToken cancellation)
+    private async Task<long> FindLogStartOffsetAsync(TopicPartition partition, CancellationToken cancellation)
     {
         var wanted = new Dictionary<TopicPartition, OffsetSpec> { [partition] = OffsetSpec.Earliest };
         var starts = await client.Admin.ListOffsetsAsync(wanted, cancellation: cancellation).ConfigureAwait(false);

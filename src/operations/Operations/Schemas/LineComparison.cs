@@ -30,12 +30,12 @@ public static class LineComparison
 
         var lines = new List<ComparedLine>();
         lines.AddRange(Enumerable.Range(0, prefixLength).Select(line => new ComparedLine(line, line, true)));
-        AddMiddle(lines, old, now, (prefixLength, old.Count - suffixLength), (prefixLength, now.Count - suffixLength));
+        AlignDifferingLines(lines, old, now, (prefixLength, old.Count - suffixLength), (prefixLength, now.Count - suffixLength));
         lines.AddRange(Enumerable.Range(0, suffixLength).Select(line => new ComparedLine(old.Count - suffixLength + line, now.Count - suffixLength + line, true)));
         return lines;
     }
 
-    private static void AddMiddle(
+    private static void AlignDifferingLines(
         List<ComparedLine> lines, IReadOnlyList<string> old, IReadOnlyList<string> now, (int From, int To) left, (int From, int To) right)
     {
         var height = left.To - left.From;

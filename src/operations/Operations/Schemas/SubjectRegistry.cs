@@ -20,7 +20,7 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
     public async Task<SubjectPage> FindSubjectsAsync(
         string text, int skip, int take, string? context = null, CancellationToken cancellation = default)
     {
-        var names = Texts(await _service.GetAsync("subjects", cancellation).ConfigureAwait(false))
+        var names = ReadStrings(await _service.GetAsync("subjects", cancellation).ConfigureAwait(false))
             .Where(name => name.Contains(text, StringComparison.OrdinalIgnoreCase) && (context is null || SchemaContexts.Of(name) == context))
             .Order(StringComparer.Ordinal)
             .ToList();
@@ -37,14 +37,14 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
     /// <summary>The numbers of a subject's versions, the oldest first.</summary>
     public async Task<IReadOnlyList<int>> ListVersionsAsync(string subject, CancellationToken cancellation = default)
     {
-        var versions = await GetArrayAsync($"subjects/{Encode(subject)}/versions", cancellation).ConfigureAwait(false);
+        var versions = await GetArrayAsync($"subjects/{EscapeForUrl(subject)}/versions", cancellation).ConfigureAwait(false);
         return [.. versions.Select(version => version!.GetValue<int>())];
     }
 
     /// <param name="version">Null for the latest.</param>
     public async Task<SubjectVersion> GetVersionAsync(string subject, int? version, CancellationToken cancellation = default)
     {
-        var response = (await _service.GetAsync($"subjects/{Encode(subject)}/versions/{version?.ToString(provider: null) ?? "latest"}", cancellation)
+        var response = (await _service.GetAsync($"subjects/{EscapeForUrl(subject)}/versions/{version?.ToString(provider: null) ?? "latest"}", cancellation)
             .ConfigureAwait(false))!;
         return new SubjectVersion(
             subject,
@@ -52,20 +52,20 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
             response["id"]!.GetValue<int>(),
             (string?)response["schemaType"] ?? Avro,
             (string)response["schema"]!,
-            ReferencesIn(response["references"]));
+            ReadReferences(response["references"]));
     }
 
     /// <summary>The subject versions that reference the given version.</summary>
     public async Task<IReadOnlyList<(string Subject, int Version)>> ListReferrersAsync(
         string subject, int version, CancellationToken cancellation = default)
     {
-        var ids = await GetArrayAsync($"subjects/{Encode(subject)}/versions/{version}/referencedby", cancellation)
+        var ids = await GetArrayAsync($"subjects/{EscapeForUrl(subject)}/versions/{version}/referencedby", cancellation)
             .ConfigureAwait(false);
         var referrers = new List<(string, int)>();
         foreach (var id in ids.Select(id => id!.GetValue<int>()))
         {
             // Each context has its own ids.
-            var path = $"schemas/ids/{id}/versions?subject={Encode(SchemaContexts.LevelOf(SchemaContexts.Of(subject)))}";
+            var path = $"schemas/ids/{id}/versions?subject={EscapeForUrl(SchemaContexts.LevelOf(SchemaContexts.Of(subject)))}";
             var versions = await GetArrayAsync(path, cancellation).ConfigureAwait(false);
             referrers.AddRange(versions.Select(node => ((string)node!["subject"]!, node["version"]!.GetValue<int>())));
         }
@@ -85,7 +85,7 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
         CancellationToken cancellation = default)
     {
         var versionPath = against is { } version ? $"/{version}" : "";
-        var path = $"compatibility/subjects/{Encode(subject)}/versions{versionPath}?verbose=true";
+        var path = $"compatibility/subjects/{EscapeForUrl(subject)}/versions{versionPath}?verbose=true";
         try
         {
             var response = (await _service.SendAsync(HttpMethod.Post, path, Body(type, text, references), cancellation).ConfigureAwait(false))!;
@@ -94,7 +94,7 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
                 return [];
             }
 
-            var problems = SchemaProblems.Read(Texts(response["messages"]));
+            var problems = SchemaProblems.Read(ReadStrings(response["messages"]));
             if (problems.Count == 0)
             {
                 return [new SchemaProblem("The schema is not compatible, and the registry does not say why.", null, true)];
@@ -114,7 +114,7 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
     public async Task<int> RegisterAsync(
         string subject, string type, string text, IReadOnlyList<SchemaReference> references, CancellationToken cancellation = default)
     {
-        var path = $"subjects/{Encode(subject)}/versions";
+        var path = $"subjects/{EscapeForUrl(subject)}/versions";
         var response = await _service.SendAsync(HttpMethod.Post, path, Body(type, text, references), cancellation)
             .ConfigureAwait(false);
         return response!["id"]!.GetValue<int>();
@@ -125,19 +125,19 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
     public Task DeleteAsync(string subject, int? version = null, CancellationToken cancellation = default)
     {
         var versionPath = version is { } number ? $"/versions/{number}" : "";
-        return _service.SendAsync(HttpMethod.Delete, $"subjects/{Encode(subject)}{versionPath}", null, cancellation);
+        return _service.SendAsync(HttpMethod.Delete, $"subjects/{EscapeForUrl(subject)}{versionPath}", null, cancellation);
     }
 
     /// <summary>The contexts that have subjects, and the default one.</summary>
     public async Task<IReadOnlyList<string>> ListContextsAsync(CancellationToken cancellation = default) =>
-        [.. Texts(await _service.GetAsync("contexts", cancellation).ConfigureAwait(false))];
+        [.. ReadStrings(await _service.GetAsync("contexts", cancellation).ConfigureAwait(false))];
 
     /// <param name="level">A subject, or what <see cref="SchemaContexts.LevelOf"/> returns.</param>
     public async Task<SettingValue> GetAsync(RegistrySetting setting, string level, CancellationToken cancellation = default)
     {
-        var inForce = await _service.GetAsync($"{PathOf(setting, level)}?defaultToGlobal=true", cancellation).ConfigureAwait(false);
+        var inForce = await _service.GetAsync($"{BuildSettingPath(setting, level)}?defaultToGlobal=true", cancellation).ConfigureAwait(false);
         var effectiveValue = (string?)inForce?[setting.Responded] ?? setting.Values[0];
-        var ownSettings = await GetOwnAsync(setting, level, cancellation).ConfigureAwait(false);
+        var ownSettings = await GetOwnSettingsAsync(setting, level, cancellation).ConfigureAwait(false);
         return new SettingValue(effectiveValue, (string?)ownSettings?[setting.Responded]);
     }
 
@@ -145,11 +145,11 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
     /// <param name="value">One of the setting's values; null to follow the next wider level.</param>
     public async Task SetAsync(RegistrySetting setting, string level, string? value, CancellationToken cancellation = default)
     {
-        var path = PathOf(setting, level);
+        var path = BuildSettingPath(setting, level);
         if (value is null)
         {
             // DELETE removes all settings of the level, also its rules and metadata, so use it only for the last one.
-            var ownSettings = await GetOwnAsync(setting, level, cancellation).ConfigureAwait(false);
+            var ownSettings = await GetOwnSettingsAsync(setting, level, cancellation).ConfigureAwait(false);
             if (ownSettings is null or { Count: <= 1 })
             {
                 if (ownSettings?[setting.Responded] is not null)
@@ -194,11 +194,11 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
         return response?.AsArray() ?? [];
     }
 
-    private async Task<JsonObject?> GetOwnAsync(RegistrySetting setting, string level, CancellationToken cancellation)
+    private async Task<JsonObject?> GetOwnSettingsAsync(RegistrySetting setting, string level, CancellationToken cancellation)
     {
         try
         {
-            return await _service.GetAsync(PathOf(setting, level), cancellation).ConfigureAwait(false) as JsonObject;
+            return await _service.GetAsync(BuildSettingPath(setting, level), cancellation).ConfigureAwait(false) as JsonObject;
         }
         catch (ServiceException e) when (e.IsNotFound)
         {
@@ -206,7 +206,7 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
         }
     }
 
-    private static string PathOf(RegistrySetting setting, string level) => level.Length == 0 ? setting.Path : $"{setting.Path}/{Encode(level)}";
+    private static string BuildSettingPath(RegistrySetting setting, string level) => level.Length == 0 ? setting.Path : $"{setting.Path}/{EscapeForUrl(level)}";
 
     public static JsonObject Body(string type, string text, IReadOnlyList<SchemaReference> references)
     {
@@ -227,13 +227,13 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
         return body;
     }
 
-    private static IReadOnlyList<SchemaReference> ReferencesIn(JsonNode? references) =>
+    private static IReadOnlyList<SchemaReference> ReadReferences(JsonNode? references) =>
         [
             .. (references as JsonArray ?? [])
                 .Select(node => new SchemaReference((string)node!["name"]!, (string)node["subject"]!, node["version"]!.GetValue<int>()))
         ];
 
-    private static IEnumerable<string> Texts(JsonNode? array) => (array as JsonArray ?? []).Select(text => (string?)text).OfType<string>();
+    private static IEnumerable<string> ReadStrings(JsonNode? array) => (array as JsonArray ?? []).Select(text => (string?)text).OfType<string>();
 
-    private static string Encode(string text) => Uri.EscapeDataString(text);
+    private static string EscapeForUrl(string text) => Uri.EscapeDataString(text);
 }

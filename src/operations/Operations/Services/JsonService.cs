@@ -24,7 +24,7 @@ public sealed class JsonService(HttpClient http, Uri address, string name, strin
         request.Content = body is null ? null : new StringContent(body.ToJsonString(), Encoding.UTF8, mediaType);
         using var response = await http.SendAsync(request, cancellation).ConfigureAwait(false);
         var text = await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false);
-        var node = Parse(text, out var isJson);
+        var node = ParseBody(text, out var isJson);
         if (!response.IsSuccessStatusCode)
         {
             var error = node as JsonObject;
@@ -47,7 +47,7 @@ public sealed class JsonService(HttpClient http, Uri address, string name, strin
 
     public Task<JsonNode?> GetAsync(string path, CancellationToken cancellation) => SendAsync(HttpMethod.Get, path, null, cancellation);
 
-    private static JsonNode? Parse(string text, out bool isJson)
+    private static JsonNode? ParseBody(string text, out bool isJson)
     {
         try
         {

@@ -10,18 +10,18 @@ internal static class JsonColumns
 
     private const int MaxLevels = 8;
 
-    private static readonly string[] OfEachRecord = ["ROWKEY", "ROWTIME", "ROWPARTITION", "ROWOFFSET", "WINDOWSTART", "WINDOWEND"];
+    private static readonly string[] PseudoColumns = ["ROWKEY", "ROWTIME", "ROWPARTITION", "ROWOFFSET", "WINDOWSTART", "WINDOWEND"];
 
     /// <returns>Definitions such as <c>`AMOUNT` DOUBLE</c>, in the order in which the fields first occur.</returns>
-    public static IEnumerable<string> Of(IEnumerable<JsonElement> objects) => Define(FieldsOf(objects).Take(MaxFields), OfEachRecord, level: 0);
+    public static IEnumerable<string> Of(IEnumerable<JsonElement> objects) => DefineColumns(GroupValuesByField(objects).Take(MaxFields), PseudoColumns, level: 0);
 
-    private static List<IGrouping<string, JsonElement>> FieldsOf(IEnumerable<JsonElement> objects) =>
+    private static List<IGrouping<string, JsonElement>> GroupValuesByField(IEnumerable<JsonElement> objects) =>
     [
         .. objects.SelectMany(element => element.EnumerateObject()).Where(field => field.Name.Length > 0)
         .GroupBy(field => field.Name, field => field.Value)
     ];
 
-    private static IEnumerable<string> Define(IEnumerable<IGrouping<string, JsonElement>> fields, string[] reservedNames, int level)
+    private static IEnumerable<string> DefineColumns(IEnumerable<IGrouping<string, JsonElement>> fields, string[] reservedNames, int level)
     {
         foreach (var sameName in fields.GroupBy(field => field.Key.ToUpperInvariant()))
         {
@@ -30,13 +30,13 @@ internal static class JsonColumns
             foreach (var field in sameName.Where(field => !reservedNames.Contains(field.Key)))
             {
                 var name = isFolded ? sameName.Key : field.Key;
-                yield return $"`{name.Replace("`", "``", StringComparison.Ordinal)}` {TypeOf(field, level)}";
+                yield return $"`{name.Replace("`", "``", StringComparison.Ordinal)}` {InferType(field, level)}";
             }
         }
     }
 
     /// <summary>A STRING takes any JSON, so it is the type of all that is mixed or unknown.</summary>
-    private static string TypeOf(IEnumerable<JsonElement> samples, int level)
+    private static string InferType(IEnumerable<JsonElement> samples, int level)
     {
         var values = samples.Where(value => value.ValueKind != JsonValueKind.Null).ToList();
         var kinds = values.Select(value => value.ValueKind == JsonValueKind.False ? JsonValueKind.True : value.ValueKind).Distinct().ToList();
@@ -51,9 +51,9 @@ internal static class JsonColumns
             JsonValueKind.Number when values.TrueForAll(value => value.TryGetInt64(out _)) => "BIGINT",
             // A DOUBLE would drop digits of whole numbers that are too long for a BIGINT.
             JsonValueKind.Number when values.Exists(value => value.GetRawText().AsSpan().ContainsAny(".eE")) => "DOUBLE",
-            JsonValueKind.Array => $"ARRAY<{TypeOf(values.SelectMany(value => value.EnumerateArray()), level + 1)}>",
-            JsonValueKind.Object when FieldsOf(values) is { Count: > 0 and <= MaxFields } fields =>
-                $"STRUCT<{string.Join(", ", Define(fields, [], level + 1))}>",
+            JsonValueKind.Array => $"ARRAY<{InferType(values.SelectMany(value => value.EnumerateArray()), level + 1)}>",
+            JsonValueKind.Object when GroupValuesByField(values) is { Count: > 0 and <= MaxFields } fields =>
+                $"STRUCT<{string.Join(", ", DefineColumns(fields, [], level + 1))}>",
             JsonValueKind.Object => "MAP<STRING, STRING>",
             _ => "STRING",
         };

@@ -40,7 +40,7 @@ public sealed class QueryRates(TimeProvider time)
                 var span = time.GetElapsedTime(samples[0].At, now);
                 if (span >= MinSpan)
                 {
-                    rates[query.Id] = samples.Zip(samples.Skip(1), ReadBetween).Sum() / span.TotalSeconds;
+                    rates[query.Id] = samples.Zip(samples.Skip(1), CountRecordsBetween).Sum() / span.TotalSeconds;
                 }
             }
         }
@@ -50,7 +50,7 @@ public sealed class QueryRates(TimeProvider time)
     }
 
     /// <summary>The first commit of a partition does not say where reading began, so it counts nothing.</summary>
-    private static long ReadBetween(Sample older, Sample newer) =>
+    private static long CountRecordsBetween(Sample older, Sample newer) =>
         newer.Offsets.Sum(offset => Math.Max(0, offset.Value - older.Offsets.GetValueOrDefault(offset.Key, offset.Value)));
 
     private sealed record Sample(long At, Dictionary<TopicPartition, long> Offsets);

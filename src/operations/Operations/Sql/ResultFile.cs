@@ -34,10 +34,10 @@ public sealed partial class ResultFile
         foreach (var column in columns)
         {
             // Readers of JSON keep only one of two members with the same name.
-            var member = Quote(column.Name);
+            var member = ToJsonString(column.Name);
             for (var number = 2; _members.Contains(member); number++)
             {
-                member = Quote($"{column.Name}_{number}");
+                member = ToJsonString($"{column.Name}_{number}");
             }
 
             _members.Add(member);
@@ -46,7 +46,7 @@ public sealed partial class ResultFile
         if (format == ResultFormat.Csv)
         {
             // Spreadsheets recognize UTF-8 by the byte order mark.
-            Write($"\uFEFF{string.Join(',', columns.Select(column => TextCell(column.Name)))}\r\n");
+            Write($"\uFEFF{string.Join(',', columns.Select(column => FormatCsvText(column.Name)))}\r\n");
         }
         else
         {
@@ -74,11 +74,11 @@ public sealed partial class ResultFile
         HasCutValues |= row.Any(value => value?.Length > maxLength);
         if (_format == ResultFormat.Csv)
         {
-            Write($"{string.Join(',', row.Zip(_columns, Cell))}\r\n");
+            Write($"{string.Join(',', row.Zip(_columns, FormatCsvCell))}\r\n");
         }
         else
         {
-            var values = row.Zip(_columns, (value, column) => value?.Length > maxLength ? Quote(value) : JsonOf(value, column));
+            var values = row.Zip(_columns, (value, column) => value?.Length > maxLength ? ToJsonString(value) : FormatJsonValue(value, column));
             var members = string.Join(',', _members.Zip(values, (member, value) => $"{member}:{value}"));
             var separator = Rows == 0 ? "" : ",";
             Write($"{separator}\n{{{members}}}");
@@ -94,23 +94,23 @@ public sealed partial class ResultFile
         Write(_format == ResultFormat.Json ? "\n]\n" : "");
     }
 
-    private static string Cell(string? value, SqlColumn column)
+    private static string FormatCsvCell(string? value, SqlColumn column)
     {
         if (value is null)
         {
             return "";
         }
 
-        return IsNumber(value, column) ? value : TextCell(value);
+        return IsNumber(value, column) ? value : FormatCsvText(value);
     }
 
-    private static string TextCell(string text)
+    private static string FormatCsvText(string text)
     {
         var escaped = ChangedAsNumber().IsMatch(text) ? $"'{text}" : RecordExport.WithoutFormula(text);
         return $"\"{escaped.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
     }
 
-    private static string JsonOf(string? value, SqlColumn column)
+    private static string FormatJsonValue(string? value, SqlColumn column)
     {
         if (value is null)
         {
@@ -118,13 +118,13 @@ public sealed partial class ResultFile
         }
 
         var isAlreadyJson = IsNumber(value, column) || JsonType().IsMatch(column.Type);
-        return isAlreadyJson ? value : Quote(value);
+        return isAlreadyJson ? value : ToJsonString(value);
     }
 
     /// <summary>False for NaN and the infinities.</summary>
     private static bool IsNumber(string value, SqlColumn column) => SqlSeries.IsNumber(column) && value is [.., >= '0' and <= '9'];
 
-    private static string Quote(string text) => $"\"{JsonEncodedText.Encode(Encoding.UTF8.GetBytes(text), RecordDecoder.PlainJson.Encoder)}\"";
+    private static string ToJsonString(string text) => $"\"{JsonEncodedText.Encode(Encoding.UTF8.GetBytes(text), RecordDecoder.PlainJson.Encoder)}\"";
 
     private void Write(string text) => _output.Write(Encoding.UTF8.GetBytes(text));
 

@@ -18,7 +18,7 @@ public sealed record CatalogSource(
     string Statement)
 {
     /// <summary>The name as written in a statement, quoted if necessary.</summary>
-    public string InSql => SqlNames.Quoted(Name);
+    public string InSql => SqlNames.QuoteIfNeeded(Name);
 }
 
 /// <summary>A persistent query: it runs on the servers until it is terminated.</summary>
@@ -54,17 +54,17 @@ public sealed record SqlCatalog(IReadOnlyList<CatalogSource> Sources, IReadOnlyL
     public static async Task<SqlCatalog> LoadAsync(SqlClient sql, CancellationToken cancellation = default)
     {
         var results = await sql.ExecuteAsync("SHOW STREAMS EXTENDED; SHOW TABLES EXTENDED; SHOW QUERIES EXTENDED;", cancellation);
-        var sources = results.SelectMany(result => ResponseParser.ListOf(ResponseParser.PropertyOf(result.Json, "sourceDescriptions"), SourceOf));
-        return new SqlCatalog([.. sources.OrderBy(source => source.Name, StringComparer.Ordinal)], QueriesIn(results.Select(result => result.Json)));
+        var sources = results.SelectMany(result => ResponseParser.ParseList(ResponseParser.GetPropertyOrDefault(result.Json, "sourceDescriptions"), ParseSource));
+        return new SqlCatalog([.. sources.OrderBy(source => source.Name, StringComparer.Ordinal)], ParsePersistentQueries(results.Select(result => result.Json)));
     }
 
     /// <summary>The statements that create the server's custom types, ordered by name.</summary>
     public static async Task<IReadOnlyList<string>> LoadTypesAsync(SqlClient sql, CancellationToken cancellation) =>
     [
         .. (await sql.ExecuteAsync("SHOW TYPES;", cancellation))
-            .SelectMany(result => ResponseParser.PropertyOf(result.Json, "types").EnumerateObject())
+            .SelectMany(result => ResponseParser.GetPropertyOrDefault(result.Json, "types").EnumerateObject())
             .OrderBy(type => type.Name, StringComparer.Ordinal)
-            .Select(type => $"CREATE TYPE {SqlNames.Quoted(type.Name)} AS {ResponseParser.TypeOf(type.Value)};"),
+            .Select(type => $"CREATE TYPE {SqlNames.QuoteIfNeeded(type.Name)} AS {ResponseParser.FormatType(type.Value)};"),
     ];
 
     /// <returns>A warning if the setting has no effect on a statement; otherwise null.</returns>
@@ -75,42 +75,42 @@ public sealed record SqlCatalog(IReadOnlyList<CatalogSource> Sources, IReadOnlyL
     /// <summary>The server's settings that have a value.</summary>
     public static async Task<IReadOnlyDictionary<string, string>> LoadSettingsAsync(SqlClient sql, CancellationToken cancellation) =>
         (await sql.ExecuteAsync("SHOW PROPERTIES;", cancellation))
-            .SelectMany(result => ResponseParser.ListOf(ResponseParser.PropertyOf(result.Json, "properties"), property => property))
-            .Select(property => (Name: ResponseParser.TextOf(property, "name"), Value: ResponseParser.TextOf(property, "value")))
+            .SelectMany(result => ResponseParser.ParseList(ResponseParser.GetPropertyOrDefault(result.Json, "properties"), property => property))
+            .Select(property => (Name: ResponseParser.GetText(property, "name"), Value: ResponseParser.GetText(property, "value")))
             .Where(property => property.Value.Length > 0)
             .DistinctBy(property => property.Name)
             .ToDictionary();
 
     /// <inheritdoc cref="LoadAsync"/>
     public static async Task<IReadOnlyList<CatalogQuery>> LoadQueriesAsync(SqlClient sql, CancellationToken cancellation = default) =>
-        QueriesIn((await sql.ExecuteAsync("SHOW QUERIES EXTENDED;", cancellation)).Select(result => result.Json));
+        ParsePersistentQueries((await sql.ExecuteAsync("SHOW QUERIES EXTENDED;", cancellation)).Select(result => result.Json));
 
-    private static List<CatalogQuery> QueriesIn(IEnumerable<JsonElement> results) =>
+    private static List<CatalogQuery> ParsePersistentQueries(IEnumerable<JsonElement> results) =>
     [
-        .. results.SelectMany(result => ResponseParser.ListOf(ResponseParser.PropertyOf(result, "queryDescriptions"), query => query))
-            .Where(query => ResponseParser.TextOf(query, "queryType") == "PERSISTENT")
-            .Select(QueryOf)
+        .. results.SelectMany(result => ResponseParser.ParseList(ResponseParser.GetPropertyOrDefault(result, "queryDescriptions"), query => query))
+            .Where(query => ResponseParser.GetText(query, "queryType") == "PERSISTENT")
+            .Select(ParseQuery)
             .OrderBy(query => query.Id, StringComparer.Ordinal),
     ];
 
-    private static CatalogSource SourceOf(JsonElement source) => new(
-        ResponseParser.TextOf(source, "name"),
-        ResponseParser.TextOf(source, "type") == "TABLE",
-        ResponseParser.TextOf(source, "topic"),
-        ResponseParser.TextOf(source, "keyFormat"),
-        ResponseParser.TextOf(source, "valueFormat"),
-        ResponseParser.TextOf(source, "windowType").Length > 0,
-        ResponseParser.ColumnsOf(ResponseParser.PropertyOf(source, "fields")),
-        ResponseParser.TextOf(source, "statement"));
+    private static CatalogSource ParseSource(JsonElement source) => new(
+        ResponseParser.GetText(source, "name"),
+        ResponseParser.GetText(source, "type") == "TABLE",
+        ResponseParser.GetText(source, "topic"),
+        ResponseParser.GetText(source, "keyFormat"),
+        ResponseParser.GetText(source, "valueFormat"),
+        ResponseParser.GetText(source, "windowType").Length > 0,
+        ResponseParser.ParseColumns(ResponseParser.GetPropertyOrDefault(source, "fields")),
+        ResponseParser.GetText(source, "statement"));
 
-    private static CatalogQuery QueryOf(JsonElement query) => new(
-        ResponseParser.TextOf(query, "id"),
-        ResponseParser.TextOf(query, "statementText"),
+    private static CatalogQuery ParseQuery(JsonElement query) => new(
+        ResponseParser.GetText(query, "id"),
+        ResponseParser.GetText(query, "statementText"),
         ParseState(query),
-        ResponseParser.ListOf(ResponseParser.PropertyOf(query, "sources"), source => source.ToString()),
-        ResponseParser.ListOf(ResponseParser.PropertyOf(query, "sinks"), sink => sink.ToString()),
-        ResponseParser.TextOf(query, "consumerGroupId") is { Length: > 0 } group ? group : null,
-        ResponseParser.ListOf(ResponseParser.PropertyOf(query, "queryErrors"), FailureOf).MaxBy(failure => failure.Time))
+        ResponseParser.ParseList(ResponseParser.GetPropertyOrDefault(query, "sources"), source => source.ToString()),
+        ResponseParser.ParseList(ResponseParser.GetPropertyOrDefault(query, "sinks"), sink => sink.ToString()),
+        ResponseParser.GetText(query, "consumerGroupId") is { Length: > 0 } group ? group : null,
+        ResponseParser.ParseList(ResponseParser.GetPropertyOrDefault(query, "queryErrors"), ParseFailure).MaxBy(failure => failure.Time))
     {
         Settings = ParseOverriddenSettings(query),
         Dropped = SqlResponses.DroppedOf(query),
@@ -124,12 +124,12 @@ public sealed record SqlCatalog(IReadOnlyList<CatalogSource> Sources, IReadOnlyL
             return "PAUSED";
         }
 
-        return SqlResponses.HealthOf(query)?.State ?? ResponseParser.TextOf(query, "state");
+        return SqlResponses.HealthOf(query)?.State ?? ResponseParser.GetText(query, "state");
     }
 
     private static Dictionary<string, string> ParseOverriddenSettings(JsonElement query)
     {
-        if (ResponseParser.PropertyOf(query, "overriddenProperties") is not { ValueKind: JsonValueKind.Object } settings)
+        if (ResponseParser.GetPropertyOrDefault(query, "overriddenProperties") is not { ValueKind: JsonValueKind.Object } settings)
         {
             return [];
         }
@@ -139,13 +139,13 @@ public sealed record SqlCatalog(IReadOnlyList<CatalogSource> Sources, IReadOnlyL
 
     /// <summary>Servers call a paused query RUNNING, as ksqlDB does. Only its states by node say more.</summary>
     private static bool IsPaused(JsonElement query) =>
-        ResponseParser.PropertyOf(query, "ksqlHostQueryStatus") is { ValueKind: JsonValueKind.Object } nodes
+        ResponseParser.GetPropertyOrDefault(query, "ksqlHostQueryStatus") is { ValueKind: JsonValueKind.Object } nodes
             && nodes.EnumerateObject().Any(node => node.Value.ValueEquals("PAUSED"));
 
-    private static QueryFailure FailureOf(JsonElement failure)
+    private static QueryFailure ParseFailure(JsonElement failure)
     {
-        var message = ResponseParser.TextOf(failure, "errorMessage");
-        if (ResponseParser.PropertyOf(failure, "timestamp") is not { ValueKind: JsonValueKind.Number } time)
+        var message = ResponseParser.GetText(failure, "errorMessage");
+        if (ResponseParser.GetPropertyOrDefault(failure, "timestamp") is not { ValueKind: JsonValueKind.Number } time)
         {
             return new(message, null);
         }

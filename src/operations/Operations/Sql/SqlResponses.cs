@@ -8,18 +8,18 @@ namespace Milena.Operations.Sql;
 /// <summary>Results of statements that are no queries, as tables and sentences.</summary>
 internal static class SqlResponses
 {
-    private static readonly string[] Described = ["sourceDescription", "queryDescription"];
+    private static readonly string[] DescriptionMembers = ["sourceDescription", "queryDescription"];
 
     /// <returns>Null where the result has none.</returns>
     public static (IReadOnlyList<SqlColumn> Columns, IReadOnlyList<IReadOnlyList<string?>> Rows)? TableOf(SqlResult result)
     {
-        foreach (var name in Described)
+        foreach (var name in DescriptionMembers)
         {
-            if (ResponseParser.PropertyOf(result.Json, name) is { ValueKind: JsonValueKind.Object } described)
+            if (ResponseParser.GetPropertyOrDefault(result.Json, name) is { ValueKind: JsonValueKind.Object } described)
             {
-                var rows = ResponseParser.ColumnsOf(ResponseParser.PropertyOf(described, "fields"))
+                var rows = ResponseParser.ParseColumns(ResponseParser.GetPropertyOrDefault(described, "fields"))
                     .Select(column => new[] { column.Name, column.Type, column.IsKey ? "KEY" : "" });
-                return (Texts("Column", "Type", "Key"), [.. rows]);
+                return (CreateStringColumns("Column", "Type", "Key"), [.. rows]);
             }
         }
 
@@ -28,9 +28,9 @@ internal static class SqlResponses
         {
             if (list.ValueKind == JsonValueKind.Array && list.EnumerateArray().FirstOrDefault() is { ValueKind: JsonValueKind.Object } first)
             {
-                string[] names = [.. first.EnumerateObject().Where(property => IsShort(property.Value)).Select(property => property.Name)];
-                var rows = list.EnumerateArray().Select(item => names.Select(name => TextOf(ShownOf(item, name))).ToArray());
-                return (Texts([.. names.Select(TitleOf)]), [.. rows]);
+                string[] names = [.. first.EnumerateObject().Where(property => FitsInCell(property.Value)).Select(property => property.Name)];
+                var rows = list.EnumerateArray().Select(item => names.Select(name => TextOf(GetDisplayValue(item, name))).ToArray());
+                return (CreateStringColumns([.. names.Select(FormatTitle)]), [.. rows]);
             }
         }
 
@@ -49,21 +49,21 @@ internal static class SqlResponses
     public static IEnumerable<string> WarningsOf(SqlResult result)
     {
         var json = result.Json;
-        var source = ResponseParser.PropertyOf(json, "sourceDescription");
+        var source = ResponseParser.GetPropertyOrDefault(json, "sourceDescription");
         JsonElement[] lists =
         [
-            ResponseParser.PropertyOf(json, "queries"), ResponseParser.PropertyOf(json, "queryDescriptions"),
-            ResponseParser.PropertyOf(source, "readQueries"), ResponseParser.PropertyOf(source, "writeQueries"),
+            ResponseParser.GetPropertyOrDefault(json, "queries"), ResponseParser.GetPropertyOrDefault(json, "queryDescriptions"),
+            ResponseParser.GetPropertyOrDefault(source, "readQueries"), ResponseParser.GetPropertyOrDefault(source, "writeQueries"),
         ];
-        var queries = lists.SelectMany(list => ResponseParser.ListOf(list, query => query))
-            .Append(ResponseParser.PropertyOf(json, "queryDescription"));
-        var serverWarnings = ResponseParser.ListOf(
-            ResponseParser.PropertyOf(json, "warnings"), warning => ResponseParser.TextOf(warning, "message"));
+        var queries = lists.SelectMany(list => ResponseParser.ParseList(list, query => query))
+            .Append(ResponseParser.GetPropertyOrDefault(json, "queryDescription"));
+        var serverWarnings = ResponseParser.ParseList(
+            ResponseParser.GetPropertyOrDefault(json, "warnings"), warning => ResponseParser.GetText(warning, "message"));
         var queryWarnings =
             from query in queries
             from problem in new[] { HealthOf(query)?.Reason, DroppedOf(query)?.ToString() }
             where problem is not null
-            select $"{ResponseParser.TextOf(query, "id")}: {problem}";
+            select $"{ResponseParser.GetText(query, "id")}: {problem}";
         return serverWarnings.Concat(queryWarnings);
     }
 
@@ -71,29 +71,29 @@ internal static class SqlResponses
     /// <returns>Null if those members say all.</returns>
     public static (string State, string Reason)? HealthOf(JsonElement work)
     {
-        if (ResponseParser.PropertyOf(work, "health") is not { ValueKind: JsonValueKind.Object } health)
+        if (ResponseParser.GetPropertyOrDefault(work, "health") is not { ValueKind: JsonValueKind.Object } health)
         {
             return null;
         }
 
-        return (ResponseParser.TextOf(health, "state"), ResponseParser.TextOf(health, "reason"));
+        return (ResponseParser.GetText(health, "state"), ResponseParser.GetText(health, "reason"));
     }
 
     /// <summary>A member as people are shown it: the state of <see cref="HealthOf"/> replaces ksqlDB's.</summary>
-    public static JsonElement ShownOf(JsonElement item, string name)
+    public static JsonElement GetDisplayValue(JsonElement item, string name)
     {
         if (name is "state" or "statusCount" && HealthOf(item) is not null)
         {
             return item.GetProperty("health").GetProperty("state");
         }
 
-        return ResponseParser.PropertyOf(item, name);
+        return ResponseParser.GetPropertyOrDefault(item, name);
     }
 
     /// <returns>Null if the query has dropped no record.</returns>
     public static DropReport? DroppedOf(JsonElement query)
     {
-        var report = ResponseParser.PropertyOf(query, DropJson.Member);
+        var report = ResponseParser.GetPropertyOrDefault(query, DropJson.Member);
         return report.ValueKind == JsonValueKind.Object ? report.Deserialize(DropJson.Default.DropReport) : null;
     }
 
@@ -107,17 +107,17 @@ internal static class SqlResponses
         _ => value.GetRawText(),
     };
 
-    private static bool IsShort(JsonElement value) => value.ValueKind switch
+    private static bool FitsInCell(JsonElement value) => value.ValueKind switch
     {
         JsonValueKind.Object => false,
         JsonValueKind.Array => value.EnumerateArray().All(item => item.ValueKind is not (JsonValueKind.Object or JsonValueKind.Array)),
         _ => true,
     };
 
-    private static SqlColumn[] Texts(params string[] names) => [.. names.Select(name => new SqlColumn(name, "STRING"))];
+    private static SqlColumn[] CreateStringColumns(params string[] names) => [.. names.Select(name => new SqlColumn(name, "STRING"))];
 
     /// <summary>Turns <c>keyFormat</c> into "Key format".</summary>
-    private static string TitleOf(string name) => string.Concat(name.Select(FormatTitleLetter));
+    private static string FormatTitle(string name) => string.Concat(name.Select(FormatTitleLetter));
 
     private static string FormatTitleLetter(char letter, int index)
     {

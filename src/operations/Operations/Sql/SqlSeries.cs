@@ -24,7 +24,7 @@ public sealed record SqlSeries(IReadOnlyList<string> Columns, string Column, IRe
         var columns = output.Columns;
         var rows = output.Rows;
         var allColumns = Enumerable.Range(0, columns.Count).ToList();
-        var timeColumns = allColumns.FindAll(index => GetValues(index).Any() && GetValues(index).All(value => TimeOf(columns[index], value) is not null));
+        var timeColumns = allColumns.FindAll(index => GetValues(index).Any() && GetValues(index).All(value => ParseTime(columns[index], value) is not null));
         var numberColumns = allColumns.Except(timeColumns).Where(index => IsNumber(columns[index])).ToList();
         if (timeColumns.Count == 0 || numberColumns.Count == 0)
         {
@@ -44,7 +44,7 @@ public sealed record SqlSeries(IReadOnlyList<string> Columns, string Column, IRe
         // A column with a different value in most rows would make a line of each point.
         var labelColumn = labelCandidates.FirstOrDefault(HasRepeatingValues, -1);
         var points = rows
-            .Select(row => (Line: GetLabel(row), Time: TimeOf(columns[timeColumn], row[timeColumn]), Value: NumberOf(row[valueColumn])))
+            .Select(row => (Line: GetLabel(row), Time: ParseTime(columns[timeColumn], row[timeColumn]), Value: ParseNumber(row[valueColumn])))
             .Where(point => point.Time is not null && double.IsFinite(point.Value));
         if (areChanges)
         {
@@ -73,9 +73,9 @@ public sealed record SqlSeries(IReadOnlyList<string> Columns, string Column, IRe
     public static bool IsNumber(SqlColumn column) =>
         column.Type is "INTEGER" or "BIGINT" or "DOUBLE" || column.Type.StartsWith("DECIMAL", StringComparison.Ordinal);
 
-    private static double NumberOf(string? value) => double.TryParse(value, CultureInfo.InvariantCulture, out var number) ? number : double.NaN;
+    private static double ParseNumber(string? value) => double.TryParse(value, CultureInfo.InvariantCulture, out var number) ? number : double.NaN;
 
-    private static DateTimeOffset? TimeOf(SqlColumn column, string? value) => column.Type switch
+    private static DateTimeOffset? ParseTime(SqlColumn column, string? value) => column.Type switch
     {
         "BIGINT" when long.TryParse(value, CultureInfo.InvariantCulture, out var ms) && ms is >= EarliestMs and <= LatestMs =>
             DateTimeOffset.FromUnixTimeMilliseconds(ms),

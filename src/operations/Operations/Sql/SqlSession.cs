@@ -46,7 +46,7 @@ public sealed partial class SqlSession(SqlClient sql)
         {
             var configuredClient = _properties.Aggregate(sql, (client, property) => client.With(property.Key, property.Value));
             var run = new StatementRun(configuredClient, statement.Text);
-            Keep(run);
+            AddRun(run);
             if (!await run.RunAsync(cancellation))
             {
                 return LocateError(statement, run.Output.Failure);
@@ -75,7 +75,7 @@ public sealed partial class SqlSession(SqlClient sql)
         return place with { Start = statement.Start + place.Start };
     }
 
-    private void Keep(StatementRun run)
+    private void AddRun(StatementRun run)
     {
         lock (_runs)
         {

@@ -13,8 +13,8 @@ public sealed record SqlVocabulary(IReadOnlyList<string> Phrases, IReadOnlyList<
     public static async Task<IReadOnlyList<string>> LoadFunctionsAsync(SqlClient sql, CancellationToken cancellation = default)
     {
         var results = await sql.ExecuteAsync("LIST FUNCTIONS;", cancellation);
-        var lists = results.Select(result => ResponseParser.PropertyOf(result.Json, "functions"));
-        return [.. lists.SelectMany(list => ResponseParser.ListOf(list, function => ResponseParser.TextOf(function, "name")))];
+        var lists = results.Select(result => ResponseParser.GetPropertyOrDefault(result.Json, "functions"));
+        return [.. lists.SelectMany(list => ResponseParser.ParseList(list, function => ResponseParser.GetText(function, "name")))];
     }
 
     public static SqlVocabulary Of(SqlCatalog catalog, IReadOnlyList<string> functions) =>
@@ -23,7 +23,7 @@ public sealed record SqlVocabulary(IReadOnlyList<string> Phrases, IReadOnlyList<
     private static KnownSource ToKnownSource(CatalogSource source)
     {
         var kind = source.IsTable ? "table" : "stream";
-        var columns = source.Columns.Select(column => new KnownColumn(SqlNames.Quoted(column.Name), column.Type));
+        var columns = source.Columns.Select(column => new KnownColumn(SqlNames.QuoteIfNeeded(column.Name), column.Type));
         return new KnownSource(source.Name, source.InSql, kind, [.. columns]);
     }
 }

@@ -76,15 +76,15 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
         {
             if (Asks().IsMatch(statement))
             {
-                await QueryAsync(cancellation);
+                await RunQueryAsync(cancellation);
             }
             else if (Prints().IsMatch(statement))
             {
-                await PrintAsync(cancellation);
+                await RunPrintAsync(cancellation);
             }
             else
             {
-                await ExecuteAsync(cancellation);
+                await RunCommandAsync(cancellation);
             }
 
             _isComplete = true;
@@ -144,7 +144,7 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
         var file = new ResultFile(destination, format, query.Columns);
         await foreach (var row in query.WithCancellation(cancellation))
         {
-            if (!file.TryAdd(ValuesOf(row, query.Columns.Count)))
+            if (!file.TryAdd(FormatValues(row, query.Columns.Count)))
             {
                 break;
             }
@@ -155,45 +155,45 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
     }
 
     /// <summary>Arrays stay JSON, so that an item with a comma stays one item.</summary>
-    private static string?[] ValuesOf(SqlRow row, int count) =>
+    private static string?[] FormatValues(SqlRow row, int count) =>
     [
         .. Enumerable.Range(0, count).Select(index => row[index])
             .Select(value => value.ValueKind == JsonValueKind.Array ? value.GetRawText() : SqlResponses.TextOf(value)),
     ];
 
-    private async Task QueryAsync(CancellationToken cancellation)
+    private async Task RunQueryAsync(CancellationToken cancellation)
     {
         await using var query = await sql.OpenQueryAsync(statement, cancellation);
         query.Warned += warning => _warning = warning;
-        Begin(query.Columns);
+        SetColumns(query.Columns);
         await foreach (var row in query.WithCancellation(cancellation))
         {
-            if (!Add(ValuesOf(row, query.Columns.Count)))
+            if (!TryAddRow(FormatValues(row, query.Columns.Count)))
             {
                 return;
             }
         }
     }
 
-    private async Task PrintAsync(CancellationToken cancellation)
+    private async Task RunPrintAsync(CancellationToken cancellation)
     {
-        Begin([new SqlColumn("Record", "STRING")]);
+        SetColumns([new SqlColumn("Record", "STRING")]);
         await foreach (var line in sql.PrintAsync(statement, cancellation))
         {
-            Add([line]);
+            TryAddRow([line]);
         }
     }
 
-    private async Task ExecuteAsync(CancellationToken cancellation)
+    private async Task RunCommandAsync(CancellationToken cancellation)
     {
         foreach (var result in await sql.ExecuteAsync(statement, cancellation))
         {
             if (SqlResponses.TableOf(result) is { } table)
             {
-                Begin(table.Columns);
+                SetColumns(table.Columns);
                 foreach (var row in table.Rows)
                 {
-                    Add(row);
+                    TryAddRow(row);
                 }
             }
 
@@ -204,7 +204,7 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
         }
     }
 
-    private void Begin(IReadOnlyList<SqlColumn> columns)
+    private void SetColumns(IReadOnlyList<SqlColumn> columns)
     {
         lock (_lock)
         {
@@ -213,9 +213,9 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
     }
 
     /// <returns>False when no further row is kept.</returns>
-    private bool Add(IReadOnlyList<string?> values)
+    private bool TryAddRow(IReadOnlyList<string?> values)
     {
-        IReadOnlyList<string?> row = [.. values.Select(Cut)];
+        IReadOnlyList<string?> row = [.. values.Select(TruncateValue)];
         lock (_lock)
         {
             if (!IsPushQuery && IsFull)
@@ -225,7 +225,7 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
             }
 
             _count++;
-            _characters += LengthOf(row);
+            _characters += CountCharacters(row);
             if (!IsPushQuery)
             {
                 _rows.AddLast(row);
@@ -234,7 +234,7 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
 
             while (IsFull && _rows.Last is { } oldest)
             {
-                _characters -= LengthOf(oldest.Value);
+                _characters -= CountCharacters(oldest.Value);
                 _rows.RemoveLast();
             }
 
@@ -245,9 +245,9 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
 
     private bool IsFull => _rows.Count >= MaxRows || _characters > MaxCharacters;
 
-    private static long LengthOf(IReadOnlyList<string?> row) => row.Sum(value => value?.Length ?? 0);
+    private static long CountCharacters(IReadOnlyList<string?> row) => row.Sum(value => value?.Length ?? 0);
 
-    private static string? Cut(string? value) => value is { Length: > MaxValueLength } ? $"{value[..MaxValueLength]}…" : value;
+    private static string? TruncateValue(string? value) => value is { Length: > MaxValueLength } ? $"{value[..MaxValueLength]}…" : value;
 
     [GeneratedRegex(@"^\s*((SELECT|WITH)\b|\()", RegexOptions.IgnoreCase)]
     private static partial Regex Asks();

@@ -11,7 +11,7 @@ namespace Milena.Operations.Sql;
 /// <param name="Records">From how many records the columns were guessed; 0 if a schema gives them.</param>
 public sealed partial record StreamDraft(string Name, string Statement, int Records)
 {
-    private const int Sample = 100;
+    private const int SampleSize = 100;
     private const int MaxValueLength = 1 << 20;
 
     /// <param name="registry">Null where there is none.</param>
@@ -20,7 +20,7 @@ public sealed partial record StreamDraft(string Name, string Statement, int Reco
     public static async Task<StreamDraft?> MakeAsync(
         string topic, SqlCatalog catalog, TopicReader reader, SubjectRegistry? registry, CancellationToken cancellation = default)
     {
-        var query = new RecordQuery(topic) { MaxRecords = Sample, MaxText = MaxValueLength, MaxBytes = 32 << 20 };
+        var query = new RecordQuery(topic) { MaxRecords = SampleSize, MaxText = MaxValueLength, MaxBytes = 32 << 20 };
         var records = (await reader.SearchAsync(query, cancellation: cancellation).ConfigureAwait(false)).Records;
         // A windowed key stays bytes, because the statement would need the window's size, which the key does not tell.
         var keys = records.Select(record => record.Key).OfType<ShownPart>()
@@ -28,8 +28,8 @@ public sealed partial record StreamDraft(string Name, string Statement, int Reco
         // A few damaged records must not decide the format.
         var values = records.Select(record => record.Value).OfType<ShownPart>().GroupBy(value => value.Format).MaxBy(group => group.Count())?.ToList()
             ?? [];
-        var keySchema = await SchemaOfAsync(topic, "KEY", keys, records.Count == 0, registry, cancellation).ConfigureAwait(false);
-        var valueSchema = await SchemaOfAsync(topic, "VALUE", values, values.Count == 0, registry, cancellation).ConfigureAwait(false);
+        var keySchema = await FindSchemaPropertiesAsync(topic, "KEY", keys, records.Count == 0, registry, cancellation).ConfigureAwait(false);
+        var valueSchema = await FindSchemaPropertiesAsync(topic, "VALUE", values, values.Count == 0, registry, cancellation).ConfigureAwait(false);
         if (values.Count == 0 && valueSchema is null)
         {
             return null;
@@ -38,17 +38,17 @@ public sealed partial record StreamDraft(string Name, string Statement, int Reco
         var columns = new List<string>();
         if (keySchema is null && keys.Count > 0)
         {
-            columns.Add($"ROWKEY {PlainTypeOf(keys)} KEY");
+            columns.Add($"ROWKEY {InferPrimitiveType(keys)} KEY");
         }
 
-        var fields = valueSchema is null ? FieldsOf(values) : [];
+        var fields = valueSchema is null ? InferJsonColumns(values) : [];
         columns.AddRange(fields);
         if (valueSchema is null && fields.Count == 0)
         {
-            columns.Add($"ROWVAL {PlainTypeOf(values)}");
+            columns.Add($"ROWVAL {InferPrimitiveType(values)}");
         }
 
-        var name = NameFor(topic);
+        var name = ToStreamName(topic);
         while (catalog.Sources.Any(source => source.Name == name))
         {
             name += "_STREAM";
@@ -67,15 +67,15 @@ public sealed partial record StreamDraft(string Name, string Statement, int Reco
     /// <param name="topics">The topics that no stream or table describes.</param>
     public static string? TopicIn(string statement, SqlCatalog catalog, IEnumerable<string> topics)
     {
-        var names = Sources().Matches(statement).Select(match => NameFor(match.Groups[1].Value)).ToHashSet();
-        names.ExceptWith(catalog.Sources.Select(source => NameFor(source.Name)));
-        return topics.FirstOrDefault(topic => names.Contains(NameFor(topic)));
+        var names = Sources().Matches(statement).Select(match => ToStreamName(match.Groups[1].Value)).ToHashSet();
+        names.ExceptWith(catalog.Sources.Select(source => ToStreamName(source.Name)));
+        return topics.FirstOrDefault(topic => names.Contains(ToStreamName(topic)));
     }
 
-    private static string NameFor(string topic) => topic.ToUpperInvariant().Replace('.', '_').Replace('-', '_');
+    private static string ToStreamName(string topic) => topic.ToUpperInvariant().Replace('.', '_').Replace('-', '_');
 
     /// <summary>The properties that make the server take the columns from a schema; null if the keys or values have none.</summary>
-    private static async Task<string?> SchemaOfAsync(
+    private static async Task<string?> FindSchemaPropertiesAsync(
         string topic, string side, List<ShownPart> parts, bool isEmpty, SubjectRegistry? registry, CancellationToken cancellation)
     {
         var framed = parts.Find(part => part.Format is PartFormat.Avro or PartFormat.Protobuf or PartFormat.JsonSchema);
@@ -97,7 +97,7 @@ public sealed partial record StreamDraft(string Name, string Statement, int Reco
         }
     }
 
-    private static List<string> FieldsOf(List<ShownPart> values)
+    private static List<string> InferJsonColumns(List<ShownPart> values)
     {
         var objects = new List<JsonElement>();
         foreach (var value in values.Where(value => value is { Format: PartFormat.Json, IsCut: false }))
@@ -113,7 +113,7 @@ public sealed partial record StreamDraft(string Name, string Statement, int Reco
     }
 
     /// <summary>The type that reads all parts in the format KAFKA.</summary>
-    private static string PlainTypeOf(List<ShownPart> parts)
+    private static string InferPrimitiveType(List<ShownPart> parts)
     {
         if (parts.TrueForAll(part => part.Format is PartFormat.Text or PartFormat.Json))
         {

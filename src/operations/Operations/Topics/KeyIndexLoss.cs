@@ -10,7 +10,7 @@ public static class KeyIndexLoss
     public static async Task<string?> FindAsync(
         AdminClient admin, ConfigResource resource, IEnumerable<ConfigChange> changes, CancellationToken cancellation = default)
     {
-        if (resource.Type != ConfigResourceType.Topic || !changes.Any(TurnsOff))
+        if (resource.Type != ConfigResourceType.Topic || !changes.Any(DisablesKeyIndex))
         {
             return null;
         }
@@ -31,7 +31,7 @@ public static class KeyIndexLoss
         return $"This ends reads and conditional appends by key in '{resource.Name}'. A topic with several partitions cannot get its key index back.";
     }
 
-    private static bool TurnsOff(ConfigChange change)
+    private static bool DisablesKeyIndex(ConfigChange change)
     {
         var isReset = change.Value is null;
         var isSetToFalse = bool.TryParse(change.Value, out var isOn) && !isOn;

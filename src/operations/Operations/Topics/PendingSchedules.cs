@@ -37,7 +37,7 @@ internal sealed class PendingSchedules(MilenaClient client, string topic, int fi
         var maxBytes = firstPassBytes;
         do
         {
-            var (pending, dropped) = await PassAsync(windows, from, maxBytes, cancellation).ConfigureAwait(false);
+            var (pending, dropped) = await ScanTopicAsync(windows, from, maxBytes, cancellation).ConfigureAwait(false);
             from = dropped;
             found.AddRange(pending.Take(maxCount - found.Count));
             maxBytes = Math.Min(2 * maxBytes, MaxPassBytes);
@@ -47,7 +47,7 @@ internal sealed class PendingSchedules(MilenaClient client, string topic, int fi
     }
 
     /// <returns>The pending records from <paramref name="from"/> on and before <c>Dropped</c>, which is null if nothing was dropped.</returns>
-    private async Task<(SortedSet<PendingSchedule> Pending, PendingSchedule? Dropped)> PassAsync(
+    private async Task<(SortedSet<PendingSchedule> Pending, PendingSchedule? Dropped)> ScanTopicAsync(
         Dictionary<int, (long From, long To)> windows, PendingSchedule? from, int maxBytes, CancellationToken cancellation)
     {
         var candidates = new SortedSet<PendingSchedule>(Order);
@@ -72,7 +72,7 @@ internal sealed class PendingSchedules(MilenaClient client, string topic, int fi
             if (byKey.Remove(id, out var replaced))
             {
                 candidates.Remove(replaced);
-                bytes -= BytesOf(replaced);
+                bytes -= EstimateMemory(replaced);
             }
 
             if (!record.HasValue || !Schedules.TryFindDue(record.Headers, record.Timestamp, out var dueMs))
@@ -87,7 +87,7 @@ internal sealed class PendingSchedules(MilenaClient client, string topic, int fi
             {
                 candidates.Add(schedule);
                 byKey[id] = schedule;
-                bytes += BytesOf(schedule);
+                bytes += EstimateMemory(schedule);
             }
 
             while (bytes > maxBytes && candidates.Count > 1)
@@ -95,7 +95,7 @@ internal sealed class PendingSchedules(MilenaClient client, string topic, int fi
                 dropped = candidates.Max!;
                 candidates.Remove(dropped);
                 byKey.Remove((dropped.Partition, Convert.ToBase64String(dropped.Key)));
-                bytes -= BytesOf(dropped);
+                bytes -= EstimateMemory(dropped);
             }
         }
 
@@ -103,5 +103,5 @@ internal sealed class PendingSchedules(MilenaClient client, string topic, int fi
     }
 
     /// <summary>A candidate has its key as bytes and as Base64, and a place in two collections.</summary>
-    private static int BytesOf(PendingSchedule schedule) => 200 + (4 * schedule.Key.Length);
+    private static int EstimateMemory(PendingSchedule schedule) => 200 + (4 * schedule.Key.Length);
 }

@@ -44,11 +44,11 @@ public sealed record TopicQuery(
         if (!string.IsNullOrEmpty(Search))
         {
             notes = await ReadNotesAsync(candidates).ConfigureAwait(false);
-            matching = candidates.FindAll(topic => Matches(topic.Name) || Matches(notes.GetValueOrDefault(topic.Name, "")));
+            matching = candidates.FindAll(topic => MatchesSearch(topic.Name) || MatchesSearch(notes.GetValueOrDefault(topic.Name, "")));
         }
 
         var wanted = IncludeInternal ? matching : matching.FindAll(topic => !topic.IsInternal);
-        var page = Sort(wanted).Skip(Skip).Take(Take).ToList();
+        var page = SortTopics(wanted).Skip(Skip).Take(Take).ToList();
         notes ??= await ReadNotesAsync(page).ConfigureAwait(false);
         var settings = await admin.DescribeConfigsAsync(page.Select(topic => ConfigResource.Topic(topic.Name)), cancellation: cancellation)
             .ConfigureAwait(false);
@@ -63,7 +63,7 @@ public sealed record TopicQuery(
             CheckedAt = cluster.At,
             Partitions = wanted.Sum(topic => topic.Partitions),
             Bytes = wanted.Sum(topic => topic.Bytes),
-            Prefixes = wanted.Count > Take ? PrefixesOf(wanted) : [],
+            Prefixes = wanted.Count > Take ? CountFrequentPrefixes(wanted) : [],
         };
 
         Task<IReadOnlyDictionary<string, string>> ReadNotesAsync(List<TopicState> topics) =>
@@ -75,7 +75,7 @@ public sealed record TopicQuery(
         [.. settings.Values.Where(setting => setting.Source == ConfigSource.Topic).OrderBy(setting => setting.Name, StringComparer.Ordinal)];
 
     /// <summary>The most frequent beginnings of names, up to the first separator behind what all names share.</summary>
-    private static List<KeyValuePair<string, int>> PrefixesOf(List<TopicState> topics)
+    private static List<KeyValuePair<string, int>> CountFrequentPrefixes(List<TopicState> topics)
     {
         var commonLength = topics.Min(topic => topic.Name.AsSpan().CommonPrefixLength(topics[0].Name));
         return
@@ -89,9 +89,9 @@ public sealed record TopicQuery(
         ];
     }
 
-    private bool Matches(string text) => text.Contains(Search!, StringComparison.OrdinalIgnoreCase);
+    private bool MatchesSearch(string text) => text.Contains(Search!, StringComparison.OrdinalIgnoreCase);
 
-    private IEnumerable<TopicState> Sort(IEnumerable<TopicState> topics)
+    private IEnumerable<TopicState> SortTopics(IEnumerable<TopicState> topics)
     {
         Func<TopicState, double>? sortKey = Order switch
         {

@@ -38,13 +38,13 @@ public static class TopicReaders
             return
             [
                 .. groups.Where(group => offsets.ContainsKey(group.Id))
-                    .Select(group => new TopicReader(group.Id, group.State, OfTopic(topic, offsets[group.Id])))
+                    .Select(group => new TopicReader(group.Id, group.State, SelectTopicOffsets(topic, offsets[group.Id])))
                     .Where(reader => reader.Committed.Count > 0)
                     .OrderBy(reader => reader.Group, StringComparer.Ordinal),
             ];
         }
     }
 
-    private static Dictionary<int, long> OfTopic(string topic, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets) =>
+    private static Dictionary<int, long> SelectTopicOffsets(string topic, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets) =>
         offsets.Where(offset => offset.Key.Topic == topic).ToDictionary(offset => offset.Key.Partition, offset => offset.Value.Offset);
 }

@@ -22,7 +22,7 @@ internal sealed class ClusterAccess(ConsoleCluster cluster, AuthenticationStateP
     private const string GroupClaim = "group";
 
     private PerRequester<UserClusterSession>.Share? _share;
-    private UserClusterSession? _loggedIn;
+    private UserClusterSession? _otherClusterSession;
     private bool _isDisposed;
 
     public IReadOnlyList<OtherCluster> Others => cluster.Others;
@@ -32,10 +32,10 @@ internal sealed class ClusterAccess(ConsoleCluster cluster, AuthenticationStateP
         other => new Uri(navigation.BaseUri).AbsolutePath.Equals($"{other.PathBase}/", StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Whether pages can use the cluster: the node has started, and the user may enter the cluster in the address.</summary>
-    public bool IsEntered => IsOpen && Entered is not null;
+    public bool IsEntered => IsOpen && AccessibleSession is not null;
 
     /// <summary>The user that has logged in to the console itself; null where it asks for no login.</summary>
-    public string? HomeUser => Home.Clients.User;
+    public string? HomeUser => HomeSession.Clients.User;
 
     /// <inheritdoc cref="ConsoleCluster.IsOpen"/>
     public bool IsOpen => cluster.IsOpen;
@@ -46,21 +46,21 @@ internal sealed class ClusterAccess(ConsoleCluster cluster, AuthenticationStateP
     /// <inheritdoc cref="ConsoleCluster.Closing"/>
     public CancellationToken Closing => cluster.Closing;
 
-    public RecentResults Recent => View.Recent;
+    public RecentResults Recent => Session.Recent;
 
-    public ClusterClients Clients => View.Clients;
+    public ClusterClients Clients => Session.Clients;
 
     public MilenaClient Client => Clients.Client;
 
     public AdminClient Admin => Clients.Client.Admin;
 
     /// <inheritdoc cref="UserClusterSession.History"/>
-    public ClusterHistory History => View.History;
+    public ClusterHistory History => Session.History;
 
     /// <summary>For the HTTP APIs of the other services.</summary>
-    public HttpClient Http => View.Http;
+    public HttpClient Http => Session.Http;
 
-    private UserClusterSession Home
+    private UserClusterSession HomeSession
     {
         get
         {
@@ -69,18 +69,18 @@ internal sealed class ClusterAccess(ConsoleCluster cluster, AuthenticationStateP
                 return common;
             }
 
-            _share ??= cluster.Rent(UserOf(authentication));
+            _share ??= cluster.Rent(GetRequester(authentication));
             return _share.Value;
         }
     }
 
-    private UserClusterSession View => Entered ?? throw new InvalidOperationException("The user may not enter this cluster.");
+    private UserClusterSession Session => AccessibleSession ?? throw new InvalidOperationException("The user may not enter this cluster.");
 
     // A cluster without logins cannot tell users apart. Open to all users of the console, it would give each of them all rights.
-    private UserClusterSession? Entered => Other switch
+    private UserClusterSession? AccessibleSession => Other switch
     {
-        null => Home,
-        { NeedsLogin: true } => _loggedIn,
+        null => HomeSession,
+        { NeedsLogin: true } => _otherClusterSession,
         var open => IsOperator ? cluster.ViewOf(open) : null,
     };
 
@@ -88,7 +88,7 @@ internal sealed class ClusterAccess(ConsoleCluster cluster, AuthenticationStateP
     {
         get
         {
-            if (Home.Clients.Rules is not { Authorizer: var authorizer, Requester: { } requester })
+            if (HomeSession.Clients.Rules is not { Authorizer: var authorizer, Requester: { } requester })
             {
                 return HomeUser is null;
             }
@@ -107,12 +107,12 @@ internal sealed class ClusterAccess(ConsoleCluster cluster, AuthenticationStateP
             await session.Clients.Client.Admin.DescribeClusterAsync(cancellation: Closing);
             if (!_isDisposed)
             {
-                _loggedIn ??= session;
+                _otherClusterSession ??= session;
             }
         }
         finally
         {
-            if (_loggedIn != session)
+            if (_otherClusterSession != session)
             {
                 await session.DisposeAsync();
             }
@@ -124,10 +124,10 @@ internal sealed class ClusterAccess(ConsoleCluster cluster, AuthenticationStateP
         new(Client, registry, Clients.Masks, readsWindows: true) { Memory = Model.ServiceMemory.OfProcess };
 
     /// <inheritdoc cref="UserClusterSession.OpenSql"/>
-    public SqlClient? OpenSql() => View.OpenSql();
+    public SqlClient? OpenSql() => Session.OpenSql();
 
     /// <inheritdoc cref="ClusterMonitor.GetHealthAsync"/>
-    public Task<HealthReport> GetHealthAsync(TimeSpan timeout, CancellationToken cancellation) => View.GetHealthAsync(timeout, cancellation);
+    public Task<HealthReport> GetHealthAsync(TimeSpan timeout, CancellationToken cancellation) => Session.GetHealthAsync(timeout, cancellation);
 
     /// <summary>Whether the user may do something. Markup asks with the component <c>Allowed</c>.</summary>
     public ValueTask<bool> MayAsync(Right right) => Clients.MayAsync(right, Closing);
@@ -136,7 +136,7 @@ internal sealed class ClusterAccess(ConsoleCluster cluster, AuthenticationStateP
     {
         _isDisposed = true;
         _share?.Dispose();
-        return _loggedIn?.DisposeAsync() ?? ValueTask.CompletedTask;
+        return _otherClusterSession?.DisposeAsync() ?? ValueTask.CompletedTask;
     }
 
     /// <summary>The identity that passes the user from the opening request to the pages.</summary>
@@ -156,7 +156,7 @@ internal sealed class ClusterAccess(ConsoleCluster cluster, AuthenticationStateP
         return new(new ClaimsIdentity(claims, "HTTP"));
     }
 
-    private static Requester UserOf(AuthenticationStateProvider authentication)
+    private static Requester GetRequester(AuthenticationStateProvider authentication)
     {
         var state = authentication.GetAuthenticationStateAsync();
         var user = state.IsCompletedSuccessfully ? state.Result.User : null;

@@ -73,7 +73,7 @@ internal static class ConsolePages
     {
         application.Use(SecurityHeaders.AddHeadersAsync);
         application.Use(Logout.DropEmptyLoginAsync);
-        application.Use((context, next) => TakeClusterAsync(cluster, context, next));
+        application.Use((context, next) => SetClusterPathBaseAsync(cluster, context, next));
         sso?.Use(application);
     }
 
@@ -93,7 +93,7 @@ internal static class ConsolePages
     }
 
     /// <summary>Moves the cluster from the path to its base. <c>UsePathBase</c> would route at once, before the next cluster is tried.</summary>
-    private static Task TakeClusterAsync(ConsoleCluster cluster, HttpContext context, RequestDelegate next)
+    private static Task SetClusterPathBaseAsync(ConsoleCluster cluster, HttpContext context, RequestDelegate next)
     {
         foreach (var other in cluster.Others)
         {

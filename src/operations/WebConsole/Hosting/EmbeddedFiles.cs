@@ -16,12 +16,12 @@ internal static class EmbeddedFiles
     private static readonly ConcurrentDictionary<string, Packed> Files = new();
 
     /// <summary>The URL of a file. It changes with the content, so browsers may cache the file indefinitely.</summary>
-    public static string AddressOf(string name) => $"{Folder}{name}?v={Get(name).Version}";
+    public static string AddressOf(string name) => $"{Folder}{name}?v={GetOrCompressFile(name).Version}";
 
     public static void Map(IEndpointRouteBuilder routes) =>
-        routes.MapGet($"/{Folder}{{name}}", (HttpContext context, string name) => SendAsync(context, name));
+        routes.MapGet($"/{Folder}{{name}}", (HttpContext context, string name) => SendFileAsync(context, name));
 
-    private static async Task SendAsync(HttpContext context, string name)
+    private static async Task SendFileAsync(HttpContext context, string name)
     {
         var response = context.Response;
         if (typeof(EmbeddedFiles).Assembly.GetManifestResourceInfo(Folder + name) is null)
@@ -30,7 +30,7 @@ internal static class EmbeddedFiles
             return;
         }
 
-        var file = Get(name);
+        var file = GetOrCompressFile(name);
         response.ContentType = Path.GetExtension(name) switch
         {
             ".css" => "text/css",
@@ -48,14 +48,14 @@ internal static class EmbeddedFiles
             return;
         }
 
-        await using var resource = Open(name);
+        await using var resource = OpenResource(name);
         response.ContentLength = resource.Length;
         await resource.CopyToAsync(response.Body, context.RequestAborted);
     }
 
-    private static Packed Get(string name) => Files.GetOrAdd(name, static name =>
+    private static Packed GetOrCompressFile(string name) => Files.GetOrAdd(name, static name =>
     {
-        using var resource = Open(name);
+        using var resource = OpenResource(name);
         var compressed = new MemoryStream();
         using (var gzip = new GZipStream(compressed, CompressionLevel.Optimal, leaveOpen: true))
         {
@@ -67,7 +67,7 @@ internal static class EmbeddedFiles
         return new Packed(content, version);
     });
 
-    private static Stream Open(string name) =>
+    private static Stream OpenResource(string name) =>
         typeof(EmbeddedFiles).Assembly.GetManifestResourceStream(Folder + name)
             ?? throw new FileNotFoundException($"The program holds no file '{name}'.");
 

@@ -6,7 +6,7 @@ namespace Milena.WebConsole.Hosting;
 internal sealed class RecentResults(TimeProvider time)
 {
     /// <summary>Older responses are not used, because they would show an outdated cluster until the new response arrives.</summary>
-    private static readonly TimeSpan Age = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(30);
 
     private readonly ConcurrentDictionary<string, (long At, object Result)> _responses = new();
 
@@ -15,7 +15,7 @@ internal sealed class RecentResults(TimeProvider time)
 
     public bool TryFind<T>(string query, out T? result)
     {
-        var isFound = _responses.TryGetValue(query, out var cached) && time.GetElapsedTime(cached.At) < Age && cached.Result is T;
+        var isFound = _responses.TryGetValue(query, out var cached) && time.GetElapsedTime(cached.At) < MaxAge && cached.Result is T;
         result = isFound ? (T)cached.Result : default;
         return isFound;
     }

@@ -19,17 +19,17 @@ internal static class Rights
             return true;
         }
 
-        if (await HasAsync(clients, right, cancellation))
+        if (await HasRightAsync(clients, right, cancellation))
         {
             return true;
         }
 
         // Create on the cluster allows creating any topic.
         return right is { Operation: Operation.Create, Type: ResourceType.Topic }
-            && await HasAsync(clients, Right.Cluster(Operation.Create), cancellation);
+            && await HasRightAsync(clients, Right.Cluster(Operation.Create), cancellation);
     }
 
-    private static async ValueTask<bool> HasAsync(ClusterClients clients, Right right, CancellationToken cancellation)
+    private static async ValueTask<bool> HasRightAsync(ClusterClients clients, Right right, CancellationToken cancellation)
     {
         if (clients.Rules is { Authorizer: var authorizer, Requester: { } requester })
         {

@@ -10,13 +10,13 @@ internal sealed class MigrationHistory(SqlClient sql, MigrationProject project)
     public const string None = "<none>";
     public const string Migrated = "MIGRATED";
 
-    private const string Current = "CURRENT";
+    private const string CurrentVersionKey = "CURRENT";
 
     /// <summary>How long the table may take to show what was written into the stream.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
-    private readonly SqlStatement _stream = SqlNames.InStatement(project.Stream);
-    private readonly SqlStatement _table = SqlNames.InStatement(project.Table);
+    private readonly SqlStatement _stream = SqlNames.QuoteForStatement(project.Stream);
+    private readonly SqlStatement _table = SqlNames.QuoteForStatement(project.Table);
 
     /// <summary>Whether the table is known to exist. Without it, no migration has run.</summary>
     private bool _exists;
@@ -69,9 +69,9 @@ internal sealed class MigrationHistory(SqlClient sql, MigrationProject project)
     }
 
     /// <returns>The last successfully applied version; <see cref="None"/> if there is none.</returns>
-    public async Task<string> LatestAsync()
+    public async Task<string> GetLatestVersionAsync()
     {
-        var current = await FindAsync(Current);
+        var current = await FindAsync(CurrentVersionKey);
         if (current is null)
         {
             return None;
@@ -89,7 +89,7 @@ internal sealed class MigrationHistory(SqlClient sql, MigrationProject project)
         var completedOn = state is "RUNNING" ? "" : now.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
         var run = new MigrationRun(
             version, migration.Name, state, migration.Checksum(), startedOn, completedOn, previous, error ?? "N/A");
-        foreach (var key in new[] { version, Current })
+        foreach (var key in new[] { version, CurrentVersionKey })
         {
             await sql.InsertAsync(
                 project.Stream,
@@ -108,7 +108,7 @@ internal sealed class MigrationHistory(SqlClient sql, MigrationProject project)
         }
 
         var waited = Stopwatch.StartNew();
-        while (await FindAsync(Current) != run)
+        while (await FindAsync(CurrentVersionKey) != run)
         {
             if (waited.Elapsed > Timeout)
             {

@@ -31,27 +31,27 @@ internal sealed partial class MigrationProject
         "ksql.migrations.table.topic.name", "ksql.migrations.topic.replicas",
     ]);
 
-    public string Server => Find("ksql.server.url") ?? throw new CommandException("The file with the settings has no ksql.server.url");
+    public string Server => FindSetting("ksql.server.url") ?? throw new CommandException("The file with the settings has no ksql.server.url");
 
     /// <summary>The TLS settings, under the same names as in Kafka's clients.</summary>
     /// <exception cref="CommandException">A setting is not understood.</exception>
     public ClientSettings Security => new(_settings);
 
-    public string Stream => Find("ksql.migrations.stream.name") ?? "MIGRATION_EVENTS";
+    public string Stream => FindSetting("ksql.migrations.stream.name") ?? "MIGRATION_EVENTS";
 
-    public string Table => Find("ksql.migrations.table.name") ?? "MIGRATION_SCHEMA_VERSIONS";
+    public string Table => FindSetting("ksql.migrations.table.name") ?? "MIGRATION_SCHEMA_VERSIONS";
 
     /// <summary>Null for the default, which is formed from the server's service id and the name of the stream or table.</summary>
-    public string? StreamTopic => Find("ksql.migrations.stream.topic.name");
+    public string? StreamTopic => FindSetting("ksql.migrations.stream.topic.name");
 
     /// <inheritdoc cref="StreamTopic"/>
-    public string? TableTopic => Find("ksql.migrations.table.topic.name");
+    public string? TableTopic => FindSetting("ksql.migrations.table.topic.name");
 
     public int Replicas
     {
         get
         {
-            if (!int.TryParse(Find("ksql.migrations.topic.replicas") ?? "1", out var replicas) || replicas <= 0)
+            if (!int.TryParse(FindSetting("ksql.migrations.topic.replicas") ?? "1", out var replicas) || replicas <= 0)
             {
                 throw new CommandException("ksql.migrations.topic.replicas is no number of replicas");
             }
@@ -61,7 +61,7 @@ internal sealed partial class MigrationProject
     }
 
     /// <exception cref="CommandException">There is one already, or it cannot be written.</exception>
-    public static void Create(string folder, string server) => Try(() =>
+    public static void Create(string folder, string server) => TranslateFileErrors(() =>
     {
         Directory.CreateDirectory(Path.Combine(folder, FilesFolder));
         using var file = new StreamWriter(new FileStream(Path.Combine(folder, ConfigFile), FileMode.CreateNew));
@@ -82,7 +82,7 @@ internal sealed partial class MigrationProject
     });
 
     /// <exception cref="CommandException">The file cannot be read.</exception>
-    public static MigrationProject Open(string configFile, Action<string> warn) => Try(() =>
+    public static MigrationProject Open(string configFile, Action<string> warn) => TranslateFileErrors(() =>
     {
         var settings = UserFiles.ReadSettings(configFile, warn, Known);
         var folder = settings.GetValueOrDefault("ksql.migrations.dir.override");
@@ -97,7 +97,7 @@ internal sealed partial class MigrationProject
     /// <param name="warn">Called for files whose names do not match the pattern.</param>
     /// <returns>The migrations, the oldest first.</returns>
     /// <exception cref="CommandException">Two files have the same version, or the folder cannot be read.</exception>
-    public IReadOnlyList<Migration> Read(Action<string>? warn = null) => Try(() =>
+    public IReadOnlyList<Migration> ReadMigrations(Action<string>? warn = null) => TranslateFileErrors(() =>
     {
         var migrations = new List<Migration>();
         foreach (var file in Directory.GetFiles(Folder, "*.sql").Order(StringComparer.Ordinal))
@@ -122,16 +122,16 @@ internal sealed partial class MigrationProject
 
     /// <param name="version">Null for the version after the last.</param>
     /// <returns>The new file.</returns>
-    public string Add(string description, int? version)
+    public string AddMigration(string description, int? version)
     {
         var next = version ?? GetLastVersion() + 1;
-        if (next is < 1 or > MaxVersion || Read().Any(migration => migration.Version == next))
+        if (next is < 1 or > MaxVersion || ReadMigrations().Any(migration => migration.Version == next))
         {
             throw new CommandException($"The version {next} is taken, or not between 1 and {MaxVersion}");
         }
 
         var file = Path.Combine(Folder, $"V{next:D6}__{NotForNames().Replace(description, "_")}.sql");
-        return Try(() =>
+        return TranslateFileErrors(() =>
         {
             File.Open(file, FileMode.CreateNew).Dispose();
             return file;
@@ -141,21 +141,21 @@ internal sealed partial class MigrationProject
     /// <summary>The server's address with the user of the settings.</summary>
     public string ServerWithUser()
     {
-        if (Find("ksql.auth.basic.username") is not { } user)
+        if (FindSetting("ksql.auth.basic.username") is not { } user)
         {
             return Server;
         }
 
         var address =
-            new UriBuilder(Server) { UserName = Uri.EscapeDataString(user), Password = Uri.EscapeDataString(Find("ksql.auth.basic.password") ?? "") };
+            new UriBuilder(Server) { UserName = Uri.EscapeDataString(user), Password = Uri.EscapeDataString(FindSetting("ksql.auth.basic.password") ?? "") };
         return address.Uri.AbsoluteUri;
     }
 
-    private int GetLastVersion() => Read().LastOrDefault()?.Version ?? 0;
+    private int GetLastVersion() => ReadMigrations().LastOrDefault()?.Version ?? 0;
 
-    private string? Find(string setting) => _settings.GetValueOrDefault(setting) is { Length: > 0 } value ? value : null;
+    private string? FindSetting(string setting) => _settings.GetValueOrDefault(setting) is { Length: > 0 } value ? value : null;
 
-    private static T Try<T>(Func<T> work)
+    private static T TranslateFileErrors<T>(Func<T> work)
     {
         try
         {

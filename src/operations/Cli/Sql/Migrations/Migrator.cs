@@ -25,8 +25,8 @@ internal sealed class Migrator(MigrationProject project, SqlClient sql, Screen s
     /// <exception cref="ShellException">A file is gone, or was changed after it ran.</exception>
     public async Task ValidateAsync()
     {
-        var migrations = project.Read();
-        var version = await _history.LatestAsync();
+        var migrations = project.ReadMigrations();
+        var version = await _history.GetLatestVersionAsync();
         while (version != MigrationHistory.None)
         {
             var run = await _history.FindAsync(version)
@@ -47,7 +47,7 @@ internal sealed class Migrator(MigrationProject project, SqlClient sql, Screen s
     public async Task ShowAsync()
     {
         var rows = new List<string[]>();
-        foreach (var migration in project.Read())
+        foreach (var migration in project.ReadMigrations())
         {
             var run = await _history.FindAsync(migration.Version.ToString(CultureInfo.InvariantCulture));
             var error = run?.ErrorReason is null or "N/A" ? "" : run.ErrorReason;
@@ -57,13 +57,13 @@ internal sealed class Migrator(MigrationProject project, SqlClient sql, Screen s
                     migration.Name,
                     run?.State ?? "PENDING",
                     run?.Previous ?? "",
-                    TimeOf(run?.StartedOn),
-                    TimeOf(run?.CompletedOn),
+                    FormatTimestamp(run?.StartedOn),
+                    FormatTimestamp(run?.CompletedOn),
                     error,
                 ]);
         }
 
-        screen.WriteLine($"The server has version {await _history.LatestAsync()}.");
+        screen.WriteLine($"The server has version {await _history.GetLatestVersionAsync()}.");
         new ResponsePrinter(screen, OutputFormat.Table, new TableSettings())
             .WriteTable(["Version", "Name", "State", "After", "Started", "Completed", "Error"], rows);
     }
@@ -82,11 +82,11 @@ internal sealed class Migrator(MigrationProject project, SqlClient sql, Screen s
         if (!isNew)
         {
             await ValidateAsync();
-            previous = await _history.LatestAsync();
+            previous = await _history.GetLatestVersionAsync();
         }
 
         var latest = previous == MigrationHistory.None ? 0 : int.Parse(previous, CultureInfo.InvariantCulture);
-        var migrationsToApply = choose(project.Read(screen.WriteError).Where(migration => migration.Version > latest)).ToArray();
+        var migrationsToApply = choose(project.ReadMigrations(screen.WriteError).Where(migration => migration.Version > latest)).ToArray();
         if (migrationsToApply.Length == 0)
         {
             screen.WriteLine("There is nothing to do.");
@@ -106,7 +106,7 @@ internal sealed class Migrator(MigrationProject project, SqlClient sql, Screen s
         }
     }
 
-    private static string TimeOf(string? milliseconds)
+    private static string FormatTimestamp(string? milliseconds)
     {
         if (!long.TryParse(milliseconds, NumberStyles.None, CultureInfo.InvariantCulture, out var time))
         {

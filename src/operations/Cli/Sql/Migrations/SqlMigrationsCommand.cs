@@ -52,26 +52,26 @@ public sealed class SqlMigrationsCommand : ICommand
         var project = MigrationProject.Open(options.Find("-c") ?? options.Find("--config-file") ?? MigrationProject.ConfigFile, terminal.Errors.WriteLine);
         if (options.Words is ["create", var description])
         {
-            screen.WriteLine($"Created {project.Add(description, VersionOf(options, "-v", "--version"))}");
+            screen.WriteLine($"Created {project.AddMigration(description, ReadVersionOption(options, "-v", "--version"))}");
             return ExitCodes.Success;
         }
 
-        using var http = Connect(project);
+        using var http = OpenHttpClient(project);
         using var sql = new SqlClient(http);
         var migrator = new Migrator(project, sql, screen);
         Func<Task> run = options.Words switch
         {
             ["initialize-metadata"] => migrator.InitializeAsync,
-            ["apply"] => () => migrator.ApplyAsync(ChoiceOf(options, flags), [.. options.All("-d").Concat(options.All("--define"))], flags.Contains("--dry-run")),
+            ["apply"] => () => migrator.ApplyAsync(CreateMigrationSelector(options, flags), [.. options.All("-d").Concat(options.All("--define"))], flags.Contains("--dry-run")),
             ["info"] => migrator.ShowAsync,
             ["validate"] => migrator.ValidateAsync,
             ["destroy-metadata"] => migrator.DestroyAsync,
             _ => throw new CommandException("What is to be done? Try --help behind the command"),
         };
-        return await SqlCommand.TryAsync(Connection.AddressOf(project.Server), screen, "milena: ", run);
+        return await SqlCommand.RunAndReportErrorsAsync(Connection.AddressOf(project.Server), screen, "milena: ", run);
     }
 
-    private static HttpClient Connect(MigrationProject project)
+    private static HttpClient OpenHttpClient(MigrationProject project)
     {
         try
         {
@@ -84,10 +84,10 @@ public sealed class SqlMigrationsCommand : ICommand
     }
 
     /// <summary>Selects which of the pending versions to run.</summary>
-    private static Func<IEnumerable<Migration>, IEnumerable<Migration>> ChoiceOf(Arguments options, string[] flags)
+    private static Func<IEnumerable<Migration>, IEnumerable<Migration>> CreateMigrationSelector(Arguments options, string[] flags)
     {
-        var lastVersion = VersionOf(options, "-u", "--until");
-        var onlyVersion = VersionOf(options, "-v", "--version");
+        var lastVersion = ReadVersionOption(options, "-u", "--until");
+        var onlyVersion = ReadVersionOption(options, "-v", "--version");
         var wantsNext = flags.Contains("--next") || flags.Contains("-n");
         var wantsAll = flags.Contains("--all") || flags.Contains("-a");
         bool[] choices = [lastVersion is not null, onlyVersion is not null, wantsNext, wantsAll];
@@ -109,7 +109,7 @@ public sealed class SqlMigrationsCommand : ICommand
         return pending => wantsNext ? pending.Take(1) : pending;
     }
 
-    private static int? VersionOf(Arguments options, params string[] names)
+    private static int? ReadVersionOption(Arguments options, params string[] names)
     {
         var text = names.Select(options.Find).OfType<string>().FirstOrDefault();
         if (text is null)

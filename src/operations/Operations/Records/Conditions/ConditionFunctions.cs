@@ -9,17 +9,17 @@ internal static class ConditionFunctions
     /// <summary>Each function's names, its least and greatest number of arguments, and its implementation.</summary>
     private static readonly (string[] Names, int Fewest, int Max, Func<IReadOnlyList<ConditionValue?>, ConditionValue?> Function)[] All =
     [
-        (["LOWER", "LCASE"], 1, 1, values => Text(values, text => text.ToLowerInvariant())),
-        (["UPPER", "UCASE"], 1, 1, values => Text(values, text => text.ToUpperInvariant())),
-        (["TRIM"], 1, 1, values => Text(values, text => text.Trim())),
+        (["LOWER", "LCASE"], 1, 1, values => MapText(values, text => text.ToLowerInvariant())),
+        (["UPPER", "UCASE"], 1, 1, values => MapText(values, text => text.ToUpperInvariant())),
+        (["TRIM"], 1, 1, values => MapText(values, text => text.Trim())),
         (["LENGTH", "LEN"], 1, 1, GetTextLength),
         (["SUBSTRING", "SUBSTR"], 2, 3, Substring),
         (["CONCAT"], 1, int.MaxValue, values => ConditionValue.Of(string.Concat(values.Select(value => value?.Text)))),
         (["COALESCE", "IFNULL"], 1, int.MaxValue, values => values.FirstOrDefault(value => value is not null)),
-        (["ABS"], 1, 1, values => Number(values, number => number.Abs())),
-        (["FLOOR"], 1, 1, values => Number(values, number => number.Floor())),
-        (["CEIL", "CEILING"], 1, 1, values => Number(values, number => number.Ceiling())),
-        (["ROUND"], 1, 1, values => Number(values, number => number.Round())),
+        (["ABS"], 1, 1, values => MapNumber(values, number => number.Abs())),
+        (["FLOOR"], 1, 1, values => MapNumber(values, number => number.Floor())),
+        (["CEIL", "CEILING"], 1, 1, values => MapNumber(values, number => number.Ceiling())),
+        (["ROUND"], 1, 1, values => MapNumber(values, number => number.Round())),
         (["ARRAY_LENGTH"], 1, 1, GetArrayLength),
         (["ARRAY_CONTAINS"], 2, 2, ArrayContains),
         (["NOW", "UNIX_TIMESTAMP"], 0, 0, _ => ConditionValue.Of(DateTimeOffset.UtcNow)),
@@ -58,11 +58,11 @@ internal static class ConditionFunctions
         values[0] is { } value ? ConditionValue.Of(value.Text.Length) : null;
 
     private static ConditionValue? GetArrayLength(IReadOnlyList<ConditionValue?> values) =>
-        Items(values[0]) is { } items ? ConditionValue.Of(items.Count) : null;
+        ParseArray(values[0]) is { } items ? ConditionValue.Of(items.Count) : null;
 
     private static ConditionValue? ArrayContains(IReadOnlyList<ConditionValue?> values)
     {
-        if (Items(values[0]) is not { } items || values[1] is not { } wanted)
+        if (ParseArray(values[0]) is not { } items || values[1] is not { } wanted)
         {
             return null;
         }
@@ -70,10 +70,10 @@ internal static class ConditionFunctions
         return ConditionValue.Of(items.Exists(item => item?.CompareTo(wanted) == 0));
     }
 
-    private static ConditionValue? Text(IReadOnlyList<ConditionValue?> values, Func<string, string> change) =>
+    private static ConditionValue? MapText(IReadOnlyList<ConditionValue?> values, Func<string, string> change) =>
         values[0] is { } value ? ConditionValue.Of(change(value.Text)) : null;
 
-    private static ConditionValue? Number(IReadOnlyList<ConditionValue?> values, Func<ExactNumber, ExactNumber> change) =>
+    private static ConditionValue? MapNumber(IReadOnlyList<ConditionValue?> values, Func<ExactNumber, ExactNumber> change) =>
         values[0]?.AsNumber() is { } number ? ConditionValue.Of(change(number)) : null;
 
     /// <summary>Counts from 1, and from the end where the number is negative.</summary>
@@ -96,7 +96,7 @@ internal static class ConditionFunctions
     }
 
     /// <returns>Null where the value is no array.</returns>
-    private static List<ConditionValue?>? Items(ConditionValue? value)
+    private static List<ConditionValue?>? ParseArray(ConditionValue? value)
     {
         if (value?.Text is not ['[', ..] text)
         {

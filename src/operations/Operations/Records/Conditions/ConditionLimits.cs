@@ -11,11 +11,11 @@ internal sealed class ConditionLimits
     /// <summary>The defaults of the Java client and of librdkafka.</summary>
     private static readonly Partitioner[] CommonPartitioners = [Partitioners.Murmur2, Partitioners.Consistent];
 
-    private static readonly long LastMs = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
+    private static readonly long MaxTimestampMs = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
 
-    private static readonly ShownRecord Blank = new("", 0, 0, default, null, null, [], 0);
+    private static readonly ShownRecord BlankRecord = new("", 0, 0, default, null, null, [], 0);
 
-    private readonly List<Expression> _ofPartition = [];
+    private readonly List<Expression> _partitionConditions = [];
     private List<byte[]>? _keys;
     private (long From, long To) _offsets = (0, long.MaxValue);
     private (long From, long To) _times = (0, long.MaxValue);
@@ -32,11 +32,11 @@ internal sealed class ConditionLimits
                     pending.Push(both.Left);
                     pending.Push(both.Right);
                     break;
-                case Comparison { Left: FieldPath field } comparison when ConstantOf(comparison.Right) is { } value:
-                    Add(part, field, comparison.Operator, [value]);
+                case Comparison { Left: FieldPath field } comparison when EvaluateConstant(comparison.Right) is { } value:
+                    AddLimit(part, field, comparison.Operator, [value]);
                     break;
                 case In { Value: FieldPath field, IsWanted: true } list when list.Others.All(other => other is Literal):
-                    Add(part, field, "in", [.. list.Others.Select(other => ((Literal)other).Value)]);
+                    AddLimit(part, field, "in", [.. list.Others.Select(other => ((Literal)other).Value)]);
                     break;
             }
         }
@@ -46,15 +46,15 @@ internal sealed class ConditionLimits
     public (long From, long To) Offsets => _offsets;
 
     /// <summary>No record is older; null for any time.</summary>
-    public DateTimeOffset? Since => _times.From > 0 ? DateTimeOffset.FromUnixTimeMilliseconds(Math.Min(_times.From, LastMs)) : null;
+    public DateTimeOffset? Since => _times.From > 0 ? DateTimeOffset.FromUnixTimeMilliseconds(Math.Min(_times.From, MaxTimestampMs)) : null;
 
     /// <summary>All records are older; null for any time.</summary>
-    public DateTimeOffset? Before => _times.To <= LastMs ? DateTimeOffset.FromUnixTimeMilliseconds(_times.To) : null;
+    public DateTimeOffset? Before => _times.To <= MaxTimestampMs ? DateTimeOffset.FromUnixTimeMilliseconds(_times.To) : null;
 
     public bool Allows(int partition)
     {
-        using var values = new RecordValues(Blank with { Partition = partition });
-        return _ofPartition.TrueForAll(part => part.Holds(values));
+        using var values = new RecordValues(BlankRecord with { Partition = partition });
+        return _partitionConditions.TrueForAll(part => part.Holds(values));
     }
 
     /// <summary>Whether a common producer would write the wanted keys to this partition today. True if the condition names no keys.</summary>
@@ -62,16 +62,16 @@ internal sealed class ConditionLimits
         _keys?.Exists(key => CommonPartitioners.Any(choose => choose("", key, hasKey: true, partitions) == partition)) ?? true;
 
     /// <summary>A literal, or a time such as <c>now() - 60000</c>. That one only grows during a search, so it stays a valid lower limit.</summary>
-    private static ConditionValue? ConstantOf(Expression expression)
+    private static ConditionValue? EvaluateConstant(Expression expression)
     {
-        using var values = new RecordValues(Blank);
+        using var values = new RecordValues(BlankRecord);
         var isConstant = expression is Literal or Call { Arguments: [] };
         var isShiftedConstant =
             expression is Arithmetic { Operator: "+" or "-", Left: Literal or Call { Arguments: [] }, Right: Literal };
         return isConstant || isShiftedConstant ? expression.Of(values) : null;
     }
 
-    private static void Narrow(ref (long From, long To) range, string comparison, ExactNumber number)
+    private static void NarrowRange(ref (long From, long To) range, string comparison, ExactNumber number)
     {
         var bound = (long)BigInteger.Clamp(number.Floor().Unscaled, 0, long.MaxValue - 1);
         if (comparison is "=" or ">" or ">=")
@@ -85,7 +85,7 @@ internal sealed class ConditionLimits
         }
     }
 
-    private void Add(Expression part, FieldPath field, string comparison, List<ConditionValue> values)
+    private void AddLimit(Expression part, FieldPath field, string comparison, List<ConditionValue> values)
     {
         if (field.Steps is not [var step])
         {
@@ -95,16 +95,16 @@ internal sealed class ConditionLimits
         switch (step.Name?.ToLowerInvariant())
         {
             case "partition" or "rowpartition":
-                _ofPartition.Add(part);
+                _partitionConditions.Add(part);
                 break;
             case "key" or "rowkey" when comparison is "=" or "in":
                 _keys = values.ConvertAll(value => Encoding.UTF8.GetBytes(value.Text));
                 break;
             case "offset" or "rowoffset" when values[0].AsNumber() is { } offset:
-                Narrow(ref _offsets, comparison, offset);
+                NarrowRange(ref _offsets, comparison, offset);
                 break;
             case "timestamp" or "rowtime" when (values[0].IsNumber || values[0].Time is not null) && values[0].AsNumber() is { } time:
-                Narrow(ref _times, comparison, time);
+                NarrowRange(ref _times, comparison, time);
                 break;
         }
     }

@@ -26,16 +26,16 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         var condition = ReadOr();
         if (Peek() != '\0')
         {
-            throw Expected(condition is Test ? "'and', 'or' or the end" : "a comparison, such as = or like,");
+            throw CreateSyntaxError(condition is Test ? "'and', 'or' or the end" : "a comparison, such as = or like,");
         }
 
-        return Condition(condition);
+        return RequireCondition(condition);
     }
 
     /// <summary>Skips a leading WHERE, which is often copied with a condition, unless the word is the name of a field.</summary>
     private void SkipWhere()
     {
-        if (!TryWord("where"))
+        if (!TryReadKeyword("where"))
         {
             return;
         }
@@ -51,9 +51,9 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
     private Expression ReadOr()
     {
         var left = ReadAnd();
-        while (TryWord("or"))
+        while (TryReadKeyword("or"))
         {
-            left = new Or(Condition(left), Condition(ReadAnd()));
+            left = new Or(RequireCondition(left), RequireCondition(ReadAnd()));
         }
 
         return left;
@@ -62,57 +62,57 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
     private Expression ReadAnd()
     {
         var left = ReadNot();
-        while (TryWord("and"))
+        while (TryReadKeyword("and"))
         {
-            left = new And(Condition(left), Condition(ReadNot()));
+            left = new And(RequireCondition(left), RequireCondition(ReadNot()));
         }
 
         return left;
     }
 
-    private Expression ReadNot() => TryWord("not") ? Deeper(() => new Not(Condition(ReadNot()))) : ReadComparison();
+    private Expression ReadNot() => TryReadKeyword("not") ? ReadNested(() => new Not(RequireCondition(ReadNot()))) : ReadComparison();
 
     private Expression ReadComparison()
     {
         var left = ReadSum(isRight: false);
-        if (TryWord("is"))
+        if (TryReadKeyword("is"))
         {
-            var isNot = TryWord("not");
-            if (!TryWord("null"))
+            var isNot = TryReadKeyword("not");
+            if (!TryReadKeyword("null"))
             {
-                throw Expected("'null'");
+                throw CreateSyntaxError("'null'");
             }
 
             return isNot ? new Not(new IsNull(left)) : new IsNull(left);
         }
 
-        var isWanted = !TryWord("not");
-        if (TryWord("contains"))
+        var isWanted = !TryReadKeyword("not");
+        if (TryReadKeyword("contains"))
         {
             return new Contains(left, ReadSum(isRight: true), isWanted);
         }
 
-        if (TryWord("like"))
+        if (TryReadKeyword("like"))
         {
             return new Like(left, ReadSum(isRight: true), isWanted);
         }
 
-        if (TryWord("in"))
+        if (TryReadKeyword("in"))
         {
-            if (!TrySign("("))
+            if (!TryReadSymbol("("))
             {
-                throw Expected("'('");
+                throw CreateSyntaxError("'('");
             }
 
             return new In(left, ReadList(), isWanted);
         }
 
-        if (TryWord("between"))
+        if (TryReadKeyword("between"))
         {
             var low = ReadSum(isRight: true);
-            if (!TryWord("and"))
+            if (!TryReadKeyword("and"))
             {
-                throw Expected("'and'");
+                throw CreateSyntaxError("'and'");
             }
 
             var both = new And(new Comparison(left, ">=", low), new Comparison(left, "<=", ReadSum(isRight: true)));
@@ -121,12 +121,12 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
 
         if (!isWanted)
         {
-            throw Expected("like, in, between or contains");
+            throw CreateSyntaxError("like, in, between or contains");
         }
 
         foreach (var (sign, meaning) in Comparisons)
         {
-            if (TrySign(sign))
+            if (TryReadSymbol(sign))
             {
                 return new Comparison(left, meaning, ReadSum(isRight: true));
             }
@@ -141,7 +141,7 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         var left = ReadProduct(isRight);
         while (true)
         {
-            if (TrySign("||"))
+            if (TryReadSymbol("||"))
             {
                 left = ConditionFunctions.Call("CONCAT", [left, ReadProduct(isRight)]);
             }
@@ -173,7 +173,7 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         if (first == '(')
         {
             At++;
-            return Deeper(ReadToClosingParenthesis);
+            return ReadNested(ReadToClosingParenthesis);
         }
 
         if (first == '\'' || (first == '"' && isRight))
@@ -187,25 +187,25 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
             return number;
         }
 
-        if (TryWord("true"))
+        if (TryReadKeyword("true"))
         {
             return new Literal(ConditionValue.Of(true));
         }
 
-        if (TryWord("false"))
+        if (TryReadKeyword("false"))
         {
             return new Literal(ConditionValue.Of(false));
         }
 
-        return ReadNamed(isRight);
+        return ReadFieldOrCall(isRight);
     }
 
     private Expression ReadToClosingParenthesis()
     {
         var inner = ReadOr();
-        if (!TrySign(")"))
+        if (!TryReadSymbol(")"))
         {
-            throw Expected("')'");
+            throw CreateSyntaxError("')'");
         }
 
         return inner;
@@ -243,19 +243,19 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
     }
 
     /// <summary>A field, or the call of a function.</summary>
-    private Expression ReadNamed(bool isRight)
+    private Expression ReadFieldOrCall(bool isRight)
     {
         var what = isRight ? "a number, a text in quotes, or the name of a field" : "the name of a field";
         var path = new List<PathStep> { new(ReadName(what)) };
         if (Peek() == '(' && path[0].Name is { } function)
         {
             At++;
-            return Deeper(() => ConditionFunctions.Call(function, TrySign(")") ? [] : ReadList()));
+            return ReadNested(() => ConditionFunctions.Call(function, TryReadSymbol(")") ? [] : ReadList()));
         }
 
         while (true)
         {
-            if (TrySign("->") || (At < All.Length && All[At] == '.' && TrySign(".")))
+            if (TryReadSymbol("->") || (At < All.Length && All[At] == '.' && TryReadSymbol(".")))
             {
                 path.Add(new PathStep(ReadName("the name of a field")));
             }
@@ -275,7 +275,7 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         var end = All.IndexOf(']', At);
         if (end <= 0 || !int.TryParse(All.AsSpan(At + 1, end - At - 1), NumberStyles.None, CultureInfo.InvariantCulture, out var index))
         {
-            throw Expected("the index of an item, such as [0]");
+            throw CreateSyntaxError("the index of an item, such as [0]");
         }
 
         At = end + 1;
@@ -297,7 +297,7 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
 
         if (At <= start)
         {
-            throw Expected(what);
+            throw CreateSyntaxError(what);
         }
 
         return All[start..At];
@@ -318,16 +318,16 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         {
             values.Add(ReadSum(isRight: true));
         }
-        while (TrySign(","));
-        if (!TrySign(")"))
+        while (TryReadSymbol(","));
+        if (!TryReadSymbol(")"))
         {
-            throw Expected("',' or ')'");
+            throw CreateSyntaxError("',' or ')'");
         }
 
         return values;
     }
 
-    private Expression Deeper(Func<Expression> read)
+    private Expression ReadNested(Func<Expression> read)
     {
         _depth++;
         if (_depth > MaxDepth)
@@ -341,11 +341,11 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
     }
 
     /// <summary>Rejects a field name alone as a condition. The user most likely meant a string, and the search would find nothing.</summary>
-    private Expression Condition(Expression expression)
+    private Expression RequireCondition(Expression expression)
     {
         if (expression is not (Test or Call))
         {
-            throw Expected("a comparison, such as = or like,");
+            throw CreateSyntaxError("a comparison, such as = or like,");
         }
 
         return expression;

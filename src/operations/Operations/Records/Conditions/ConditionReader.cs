@@ -49,7 +49,7 @@ internal abstract class ConditionReader(string text)
         return At < All.Length ? All[At] : '\0';
     }
 
-    protected bool TrySign(string sign)
+    protected bool TryReadSymbol(string sign)
     {
         Peek();
         if (!All.AsSpan(At).StartsWith(sign, StringComparison.Ordinal))
@@ -61,7 +61,7 @@ internal abstract class ConditionReader(string text)
         return true;
     }
 
-    protected bool TryWord(string word)
+    protected bool TryReadKeyword(string word)
     {
         Peek();
         var end = At + word.Length;
@@ -75,7 +75,7 @@ internal abstract class ConditionReader(string text)
         return true;
     }
 
-    protected FormatException Expected(string what, int? at = null)
+    protected FormatException CreateSyntaxError(string what, int? at = null)
     {
         Peek();
         var start = at ?? At;

@@ -62,7 +62,7 @@ internal sealed class RecordValues(ShownRecord record) : IDisposable
         for (; at < path.Count; at++)
         {
             var step = path[at];
-            if (step.Name is { } name && json.ValueKind == JsonValueKind.Object && TryFind(json, name, out var member))
+            if (step.Name is { } name && json.ValueKind == JsonValueKind.Object && TryFindProperty(json, name, out var member))
             {
                 json = member;
             }
@@ -84,7 +84,7 @@ internal sealed class RecordValues(ShownRecord record) : IDisposable
         };
     }
 
-    private static bool TryFind(JsonElement json, string name, out JsonElement member)
+    private static bool TryFindProperty(JsonElement json, string name, out JsonElement member)
     {
         if (json.TryGetProperty(name, out member))
         {

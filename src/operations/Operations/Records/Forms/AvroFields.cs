@@ -24,7 +24,7 @@ internal static class AvroFields
             AvroKind.Union => FieldKind.Union,
             _ => FieldKind.Text,
         };
-        var defaultJson = field?.Default is { } value ? JsonSchema.TextOf(value) : null;
+        var defaultJson = field?.Default is { } value ? JsonSchema.ToJsonText(value) : null;
         return new SchemaField(name, kind, logical ?? type.Name?.Name ?? type.KindName, () => CreateParts(type))
         {
             Description = field?.Doc ?? type.Doc,
@@ -45,15 +45,15 @@ internal static class AvroFields
 
     private static Func<string, string>? ChooseConverter(AvroType type) => type.Kind switch
     {
-        AvroKind.Int or AvroKind.Long when type.LogicalType is not null => text => NumberOf(text.Trim(), type),
+        AvroKind.Int or AvroKind.Long when type.LogicalType is not null => text => ConvertTimeToNumber(text.Trim(), type),
         AvroKind.Bytes or AvroKind.Fixed when type.LogicalType == "decimal" =>
-            text => Quote(AvroLogicalText.ParseDecimal(type, text.Trim())),
-        AvroKind.Bytes or AvroKind.Fixed => text => Quote(Encoding.UTF8.GetBytes(text)),
+            text => ToJsonString(AvroLogicalText.ParseDecimal(type, text.Trim())),
+        AvroKind.Bytes or AvroKind.Fixed => text => ToJsonString(Encoding.UTF8.GetBytes(text)),
         _ => null,
     };
 
     /// <summary>Converts a date or time to Avro's number for the logical type. A plain number stays unchanged.</summary>
-    private static string NumberOf(string text, AvroType type)
+    private static string ConvertTimeToNumber(string text, AvroType type)
     {
         if (text.Length == 0)
         {
@@ -68,5 +68,5 @@ internal static class AvroFields
         return number.ToString(CultureInfo.InvariantCulture);
     }
 
-    private static string Quote(byte[] bytes) => $"\"{JsonEncodedText.Encode(Encoding.Latin1.GetString(bytes))}\"";
+    private static string ToJsonString(byte[] bytes) => $"\"{JsonEncodedText.Encode(Encoding.Latin1.GetString(bytes))}\"";
 }

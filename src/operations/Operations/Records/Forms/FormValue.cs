@@ -35,7 +35,7 @@ public sealed class FormValue
         var isWithinLimits = opened.Count < MaxOpened && depth < MaxDepth;
         if (field.Kind == FieldKind.Object && !field.IsOptional && isWithinLimits)
         {
-            Open();
+            CreateParts();
         }
 
         if (field.Kind == FieldKind.Union)
@@ -46,7 +46,7 @@ public sealed class FormValue
         if (field.Default is { } json)
         {
             using var document = JsonDocument.Parse(json);
-            Fill(document.RootElement);
+            FillFromDefault(document.RootElement);
         }
     }
 
@@ -92,7 +92,7 @@ public sealed class FormValue
         IsGiven = false;
         if (isGiven)
         {
-            Open();
+            CreateParts();
         }
     }
 
@@ -250,7 +250,7 @@ public sealed class FormValue
         return approximation.ToString("R", CultureInfo.InvariantCulture);
     }
 
-    private void Open()
+    private void CreateParts()
     {
         IsGiven = true;
         foreach (var part in Field.Parts)
@@ -260,7 +260,7 @@ public sealed class FormValue
     }
 
     /// <summary>Fills the value from a default in the schema.</summary>
-    private void Fill(JsonElement json)
+    private void FillFromDefault(JsonElement json)
     {
         switch (Field.Kind)
         {
@@ -269,7 +269,7 @@ public sealed class FormValue
                 {
                     if (json.TryGetProperty(part.Field.Name, out var value))
                     {
-                        part.Fill(value);
+                        part.FillFromDefault(value);
                     }
                 }
 
@@ -277,7 +277,7 @@ public sealed class FormValue
             case FieldKind.List when json.ValueKind == JsonValueKind.Array:
                 foreach (var item in json.EnumerateArray())
                 {
-                    Add().Fill(item);
+                    Add().FillFromDefault(item);
                 }
 
                 break;
@@ -286,14 +286,14 @@ public sealed class FormValue
                 {
                     var added = Add();
                     added.Name = member.Name;
-                    added.Fill(member.Value);
+                    added.FillFromDefault(member.Value);
                 }
 
                 break;
             case FieldKind.Union:
                 // An Avro default belongs to the first branch, except that newer schemas may give null for another branch.
                 Branch = json.ValueKind == JsonValueKind.Null ? NullBranch : 0;
-                Chosen.Fill(json);
+                Chosen.FillFromDefault(json);
                 break;
             case FieldKind.Null:
                 break;

@@ -15,10 +15,10 @@ internal static class JsonSchemaFields
             ?? constraints.FirstOrDefault(schemaNode => schemaNode.Kind is not (JsonSchemaKind.Any or JsonSchemaKind.Not or JsonSchemaKind.Conditional))
             ?? node;
         var json = main.Json;
-        var (kind, parts) = KindOf(main);
+        var (kind, parts) = ChooseKindAndParts(main);
         var defaultValue = node.Json["default"] ?? json["default"];
-        var defaultJson = defaultValue is { } value ? JsonSchema.TextOf(value) : null;
-        return new SchemaField(name, kind, json.TextOf("format") ?? json.TextOf("title") ?? NameOf(main), parts)
+        var defaultJson = defaultValue is { } value ? JsonSchema.ToJsonText(value) : null;
+        return new SchemaField(name, kind, json.TextOf("format") ?? json.TextOf("title") ?? GetTypeName(main), parts)
         {
             IsOptional = isOptional,
             Description = node.Json.TextOf("description") ?? json.TextOf("description"),
@@ -27,7 +27,7 @@ internal static class JsonSchemaFields
         };
     }
 
-    private static (FieldKind, Func<IReadOnlyList<SchemaField>>?) KindOf(JsonSchemaNode node) => node.Kind switch
+    private static (FieldKind, Func<IReadOnlyList<SchemaField>>?) ChooseKindAndParts(JsonSchemaNode node) => node.Kind switch
     {
         JsonSchemaKind.Enum when node.Json["enum"] is { Items: var items } && items.All(item => item.Kind == JsonKind.Text) =>
             (FieldKind.Choice, null),
@@ -36,19 +36,19 @@ internal static class JsonSchemaFields
         JsonSchemaKind.Boolean => (FieldKind.YesNo, null),
         JsonSchemaKind.Null => (FieldKind.Null, null),
         JsonSchemaKind.Array when node.Json["items"] is { Kind: JsonKind.Object } items =>
-            (FieldKind.List, () => [Of("", node.At(items), isOptional: false)]),
+            (FieldKind.List, () => [Of("", node.GetNode(items), isOptional: false)]),
         JsonSchemaKind.Object when node.Json["properties"] is { Members: { Count: > 0 } properties } => (FieldKind.Object, () =>
         {
             var required = node.Json["required"]?.Items.Select(item => item.Text).ToHashSet() ?? [];
-            return [.. properties.Select(property => Of(property.Key, node.At(property.Value), !required.Contains(property.Key)))];
+            return [.. properties.Select(property => Of(property.Key, node.GetNode(property.Value), !required.Contains(property.Key)))];
         }
         ),
         JsonSchemaKind.Object when node.Json["additionalProperties"] is { Kind: JsonKind.Object } values =>
-            (FieldKind.Map, () => [Of("", node.At(values), isOptional: false)]),
+            (FieldKind.Map, () => [Of("", node.GetNode(values), isOptional: false)]),
         JsonSchemaKind.OneOf or JsonSchemaKind.AnyOf => (FieldKind.Union, () => [.. node.Parts.Select(part => Of("", part, isOptional: false))]),
         _ => (FieldKind.Json, null),
     };
 
-    private static string NameOf(JsonSchemaNode node) =>
+    private static string GetTypeName(JsonSchemaNode node) =>
         node.Kind == JsonSchemaKind.Number && node.IsInteger ? "integer" : node.Kind.ToString().ToLowerInvariant();
 }

@@ -5,9 +5,9 @@ namespace Milena.Operations.Records.Forms;
 /// <summary>Shows Protobuf's messages as fields of a form.</summary>
 internal static class ProtobufFields
 {
-    public static SchemaField Of(ProtoShape message) => OfMessage("", message, isOptional: false, null);
+    public static SchemaField Of(ProtoShape message) => CreateMessageField("", message, isOptional: false, null);
 
-    private static SchemaField OfMessage(string name, ProtoShape message, bool isOptional, string? description) => message.Form switch
+    private static SchemaField CreateMessageField(string name, ProtoShape message, bool isOptional, string? description) => message.Form switch
     {
         ProtoForm.Fields =>
             new SchemaField(name, FieldKind.Object, message.Name, () => [.. message.Fields.Select(Of)])
@@ -27,25 +27,25 @@ internal static class ProtobufFields
         // A map's entry is a message of a key and a value.
         if (field.IsMap && field.Message?.Find(2) is { } value)
         {
-            return new SchemaField(field.Name, FieldKind.Map, "map", () => [OfOne("", value, isOptional: false)]) { IsOptional = true };
+            return new SchemaField(field.Name, FieldKind.Map, "map", () => [CreateSingularField("", value, isOptional: false)]) { IsOptional = true };
         }
 
         if (field.IsRepeated)
         {
-            return new SchemaField(field.Name, FieldKind.List, "repeated", () => [OfOne("", field, isOptional: false)]) { IsOptional = true };
+            return new SchemaField(field.Name, FieldKind.List, "repeated", () => [CreateSingularField("", field, isOptional: false)]) { IsOptional = true };
         }
 
-        return OfOne(field.Name, field, !field.IsRequired);
+        return CreateSingularField(field.Name, field, !field.IsRequired);
     }
 
-    private static SchemaField OfOne(string name, ProtoFieldShape field, bool isOptional)
+    private static SchemaField CreateSingularField(string name, ProtoFieldShape field, bool isOptional)
     {
         var description = field.OneOf >= 0 ? $"Only one field of oneof {field.OneOf + 1} may have a value." : null;
         if (field.IsMessage)
         {
             if (field.Message is { } message)
             {
-                return OfMessage(name, message, isOptional, description);
+                return CreateMessageField(name, message, isOptional, description);
             }
 
             return new SchemaField(name, FieldKind.Json, "message") { IsOptional = isOptional, Description = description };

@@ -68,7 +68,7 @@ public sealed class SchemaField(string name, FieldKind kind, string type, Func<I
     public static SchemaField Of(ParsedSchema schema) => schema switch
     {
         AvroSchema avro => AvroFields.Of("", avro.Type),
-        ProtobufSchema protobuf => ProtobufFields.Of(protobuf.ShapeOf(null)),
+        ProtobufSchema protobuf => ProtobufFields.Of(protobuf.GetMessageShape(null)),
         JsonSchema json => JsonSchemaFields.Of("", json.Root, isOptional: false),
         _ => new SchemaField("", FieldKind.Json, schema.Format.ToString()),
     };

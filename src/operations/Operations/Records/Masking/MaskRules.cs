@@ -34,9 +34,9 @@ public sealed partial class MaskRules
     internal HashSet<string> Tags { get; }
 
     /// <summary>False if no record of the topic can have a masked field.</summary>
-    public bool MayConcern(string topic) => Tags.Count > 0 || FieldsOf(topic).Count > 0;
+    public bool MayConcern(string topic) => Tags.Count > 0 || GetFieldRules(topic).Count > 0;
 
-    internal List<FieldRule> FieldsOf(string topic) =>
+    internal List<FieldRule> GetFieldRules(string topic) =>
         [.. _fields.Where(rule => FileSystemName.MatchesSimpleExpression(rule.Topics, topic, ignoreCase: false)).Select(rule => rule.Field)];
 
     [GeneratedRegex(@"^(?<topics>[A-Za-z0-9._*-]+) *: *(?<field>(?!\$\.)[^.*\[\];:]+(\.[^.*\[\];:]+)*)$")]
@@ -47,13 +47,13 @@ public sealed partial class MaskRules
 /// <remarks>Case, <c>_</c> and <c>-</c> do not count, because Protobuf shows <c>card_number</c> as <c>cardNumber</c>.</remarks>
 internal sealed class FieldRule
 {
-    private readonly string _ending;
+    private readonly string _pathSuffix;
     private readonly string _lastName;
 
     public FieldRule(string path)
     {
-        var names = Plain(path).Split('.');
-        _ending = $".{Plain(path)}";
+        var names = Normalize(path).Split('.');
+        _pathSuffix = $".{Normalize(path)}";
         _lastName = names[^1];
         Part = names[0] is "key" or "value" or "headers" ? names[0] : null;
         IsWhole = Part is not null && names.Length == 1;
@@ -65,12 +65,12 @@ internal sealed class FieldRule
     /// <summary>Whether the rule names a part and no field of it.</summary>
     public bool IsWhole { get; }
 
-    public static string Plain(string name) =>
+    public static string Normalize(string name) =>
         name.Replace("_", "", StringComparison.Ordinal).Replace("-", "", StringComparison.Ordinal).ToLowerInvariant();
 
-    /// <param name="path">The <see cref="Plain"/> names from the part on, each after a dot: <c>.value.card.number</c>.</param>
-    public bool Names(string path) => path.EndsWith(_ending, StringComparison.Ordinal);
+    /// <param name="path">The <see cref="Normalize"/> names from the part on, each after a dot: <c>.value.card.number</c>.</param>
+    public bool MatchesPath(string path) => path.EndsWith(_pathSuffix, StringComparison.Ordinal);
 
     /// <summary>Whether a text may be JSON with the field in it, as some connectors write whole documents into one string.</summary>
-    public bool MayBeIn(string text) => text.Contains('{') && Plain(text).Contains(_lastName, StringComparison.Ordinal);
+    public bool MayBeIn(string text) => text.Contains('{') && Normalize(text).Contains(_lastName, StringComparison.Ordinal);
 }

@@ -15,7 +15,7 @@ internal sealed class PartMask(string name, List<FieldRule> fields, HashSet<stri
     private const string NoFields = "All is masked, because the data cannot be read as fields.";
 
     /// <summary>By the name of the Protobuf message; other formats have one.</summary>
-    private readonly ConcurrentDictionary<string, SchemaShape?> _newest = new();
+    private readonly ConcurrentDictionary<string, SchemaShape?> _newestShapes = new();
 
     /// <param name="part">As it is decoded without a chosen format.</param>
     /// <returns>Null if no rule concerns the data, so that it may be shown in any format.</returns>
@@ -28,16 +28,16 @@ internal sealed class PartMask(string name, List<FieldRule> fields, HashSet<stri
 
         if (problem is not null || fields.Exists(rule => rule.IsWhole))
         {
-            return Hide(part, problem);
+            return MaskEntirely(part, problem);
         }
 
         if (part.IsUnread && (tags.Count > 0 || fields.Count > 0))
         {
             // The decoder's reason may quote a value.
-            return Hide(part, NoFields);
+            return MaskEntirely(part, NoFields);
         }
 
-        var newestShape = _newest.GetOrAdd(part.Shape?.Message ?? "", NewestOf);
+        var newestShape = _newestShapes.GetOrAdd(part.Shape?.Message ?? "", CreateNewestShape);
         SchemaShape[] schemas = [.. new[] { part.Shape, newestShape }.OfType<SchemaShape>().Where(HasTags)];
         if (schemas.Length == 0 && fields.Count == 0)
         {
@@ -53,19 +53,19 @@ internal sealed class PartMask(string name, List<FieldRule> fields, HashSet<stri
                 return null;
             }
 
-            return Hide(part, NoFields);
+            return MaskEntirely(part, NoFields);
         }
 
         using var json = part.ParseJson();
         var masked = JsonLocation.Rewrite(
-            json.RootElement, schemas, (place, value) => IsTagged(place, schemas) || IsNamed(place, value) ? Masked : null);
+            json.RootElement, schemas, (place, value) => IsTagged(place, schemas) || IsNamedByRule(place, value) ? Masked : null);
         return masked.IsEmpty ? part : part with { Text = Texts.OfJson(masked.Span), IsMasked = true };
     }
 
-    private static ShownPart Hide(ShownPart part, string? reason) =>
+    private static ShownPart MaskEntirely(ShownPart part, string? reason) =>
         part with { Format = PartFormat.Text, Text = MaskRules.Sign, Window = null, Problem = reason, IsMasked = true };
 
-    private SchemaShape? NewestOf(string message)
+    private SchemaShape? CreateNewestShape(string message)
     {
         if (newest is null or { Schema: ProtobufSchema { MessageNames: [] } })
         {
@@ -82,26 +82,26 @@ internal sealed class PartMask(string name, List<FieldRule> fields, HashSet<stri
         Array.Exists(place.Shapes, shape => shape.IsAny || tags.Overlaps(shape.Tags))
         || Array.Exists(schemas, schema => schema.PathTags is { } paths && tags.Overlaps(paths.TagsOf(place.Path)));
 
-    private bool IsNamed(JsonLocation place, JsonElement value)
+    private bool IsNamedByRule(JsonLocation place, JsonElement value)
     {
         if (fields.Count == 0)
         {
             return false;
         }
 
-        var path = PathOf(place);
+        var path = BuildPath(place);
         var text = value.ValueKind == JsonValueKind.String ? value.GetString()! : "";
-        return fields.Exists(rule => rule.Names(path) || rule.MayBeIn(text));
+        return fields.Exists(rule => rule.MatchesPath(path) || rule.MayBeIn(text));
     }
 
-    private string PathOf(JsonLocation place)
+    private string BuildPath(JsonLocation place)
     {
         if (place.Parent is null)
         {
             return $".{name}";
         }
 
-        var parentPath = PathOf(place.Parent);
-        return place.Name is null ? parentPath : $"{parentPath}.{FieldRule.Plain(place.Name)}";
+        var parentPath = BuildPath(place.Parent);
+        return place.Name is null ? parentPath : $"{parentPath}.{FieldRule.Normalize(place.Name)}";
     }
 }

@@ -7,18 +7,18 @@ internal sealed class TopicMask(PartMask key, PartMask value, List<FieldRule> he
 {
     private const int LifetimeMs = 10_000;
 
-    private readonly long _since = Environment.TickCount64;
+    private readonly long _loadedAtMs = Environment.TickCount64;
 
     public PartMask Key => key;
 
     public PartMask Value => value;
 
     /// <summary>Whether the registry is to be asked again: the topic's newest schemas may have other tags by now.</summary>
-    public bool IsOutdated => Environment.TickCount64 - _since > LifetimeMs;
+    public bool IsOutdated => Environment.TickCount64 - _loadedAtMs > LifetimeMs;
 
     public static async Task<TopicMask> LoadAsync(string topic, MaskRules rules, ISchemaRegistry? registry, CancellationToken cancellation)
     {
-        var fields = rules.FieldsOf(topic);
+        var fields = rules.GetFieldRules(topic);
         var keyMask = await LoadPartMaskAsync("key").ConfigureAwait(false);
         var valueMask = await LoadPartMaskAsync("value").ConfigureAwait(false);
         return new TopicMask(keyMask, valueMask, GetPartRules("headers"));
@@ -54,7 +54,7 @@ internal sealed class TopicMask(PartMask key, PartMask value, List<FieldRule> he
     public ShownHeader Apply(ShownHeader header)
     {
         var isMasked = headers.Exists(rule =>
-            rule.IsWhole || rule.Names($".headers.{FieldRule.Plain(header.Name)}") || rule.MayBeIn(header.Value ?? ""));
+            rule.IsWhole || rule.MatchesPath($".headers.{FieldRule.Normalize(header.Name)}") || rule.MayBeIn(header.Value ?? ""));
         return isMasked ? header with { Value = MaskRules.Sign } : header;
     }
 }

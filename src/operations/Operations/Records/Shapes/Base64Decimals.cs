@@ -22,7 +22,7 @@ internal static class Base64Decimals
         }
 
         using var document = JsonDocument.Parse(RecordJson.Repair(json).ToArray(), new JsonDocumentOptions { MaxDepth = MaxDepth });
-        var rewritten = JsonLocation.Rewrite(document.RootElement, [shape], NumberOf);
+        var rewritten = JsonLocation.Rewrite(document.RootElement, [shape], ConvertToNumber);
         return rewritten.IsEmpty ? json : rewritten.Span;
     }
 
@@ -43,7 +43,7 @@ internal static class Base64Decimals
 
         try
         {
-            var rewritten = JsonLocation.Rewrite(json, [shape], MessageOf);
+            var rewritten = JsonLocation.Rewrite(json, [shape], ConvertToMessage);
             if (rewritten.IsEmpty)
             {
                 return null;
@@ -58,7 +58,7 @@ internal static class Base64Decimals
         }
     }
 
-    private static int? ScaleAt(JsonLocation place)
+    private static int? FindDecimalScale(JsonLocation place)
     {
         var mayBePlainString = Array.Exists(place.Shapes, shape => shape is { IsText: true, DecimalScale: null });
         if (mayBePlainString)
@@ -69,9 +69,9 @@ internal static class Base64Decimals
         return Array.Find(place.Shapes, shape => shape.DecimalScale is not null)?.DecimalScale;
     }
 
-    private static string? NumberOf(JsonLocation place, JsonElement value)
+    private static string? ConvertToNumber(JsonLocation place, JsonElement value)
     {
-        if (ScaleAt(place) is not { } scale)
+        if (FindDecimalScale(place) is not { } scale)
         {
             return null;
         }
@@ -90,9 +90,9 @@ internal static class Base64Decimals
         return ExactNumber.Of(new BigInteger(digits, isBigEndian: true), scale)?.ToString();
     }
 
-    private static string? MessageOf(JsonLocation place, JsonElement value)
+    private static string? ConvertToMessage(JsonLocation place, JsonElement value)
     {
-        if (value.ValueKind != JsonValueKind.Number || ScaleAt(place) is null || ExactNumber.Parse(value.GetRawText()) is not { } number)
+        if (value.ValueKind != JsonValueKind.Number || FindDecimalScale(place) is null || ExactNumber.Parse(value.GetRawText()) is not { } number)
         {
             return null;
         }

@@ -25,9 +25,9 @@ internal sealed class FieldShape
     public int? DecimalScale { get; set; }
 
     /// <summary>This shape, and all that <see cref="Same"/> leads to.</summary>
-    public FieldShape[] All => _all ??= Reach();
+    public FieldShape[] All => _all ??= CollectReachableShapes();
 
-    private FieldShape[] Reach()
+    private FieldShape[] CollectReachableShapes()
     {
         HashSet<FieldShape> all = [this];
         var pending = new Stack<FieldShape>([this]);

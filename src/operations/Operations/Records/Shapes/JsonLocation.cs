@@ -45,7 +45,7 @@ internal sealed record JsonLocation(JsonLocation? Parent, string? Name, int Inde
                 {
                     var name = member.Name;
                     writer.WritePropertyName(name);
-                    CopyValue(place.Member(name), member.Value, writer);
+                    CopyValue(place.LocateMember(name), member.Value, writer);
                 }
 
                 writer.WriteEndObject();
@@ -68,7 +68,7 @@ internal sealed record JsonLocation(JsonLocation? Parent, string? Name, int Inde
         }
     }
 
-    private JsonLocation Member(string name)
+    private JsonLocation LocateMember(string name)
     {
         FieldShape[] shapes = [];
         foreach (var shape in Shapes)

@@ -9,13 +9,13 @@ internal sealed class SchemaShape
     private const string TagsMember = "confluent:tags";
     private const string ConnectDecimal = "org.apache.kafka.connect.data.Decimal";
 
-    private static readonly string[] SamePlace =
+    private static readonly string[] SubschemaKeywords =
         ["allOf", "anyOf", "oneOf", "then", "else", "items", "prefixItems", "additionalItems", "unevaluatedItems", "contains"];
 
     private readonly Dictionary<object, FieldShape> _shapes = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>Shapes that are not filled yet. A queue in place of recursion, because chains of types can be long.</summary>
-    private readonly Queue<object> _open = [];
+    private readonly Queue<object> _unfilled = [];
 
     private readonly RegisteredSchema _schema;
 
@@ -24,15 +24,15 @@ internal sealed class SchemaShape
     {
         _schema = schema;
         Message = message?.Name;
-        Root = ShapeOf(schema.Schema switch
+        Root = GetOrAddShape(schema.Schema switch
         {
             AvroSchema avro => avro.Type,
-            ProtobufSchema protobuf => message ?? protobuf.ShapeOf(null),
+            ProtobufSchema protobuf => message ?? protobuf.GetMessageShape(null),
             _ => ((JsonSchema)schema.Schema).Json,
         });
-        while (_open.TryDequeue(out var source))
+        while (_unfilled.TryDequeue(out var source))
         {
-            Fill(_shapes[source], source);
+            FillShape(_shapes[source], source);
         }
 
         PathTags = schema is { Schema: JsonSchema, Metadata.Tags.Count: > 0 } ? schema.Metadata : null;
@@ -56,21 +56,21 @@ internal sealed class SchemaShape
 
     public bool HasDecimals { get; }
 
-    private static IEnumerable<string> TextsOf(JsonData? tags) => tags?.Items.Select(tag => tag.Text) ?? [];
+    private static IEnumerable<string> ReadStrings(JsonData? tags) => tags?.Items.Select(tag => tag.Text) ?? [];
 
-    private FieldShape ShapeOf(object source)
+    private FieldShape GetOrAddShape(object source)
     {
         if (!_shapes.TryGetValue(source, out var shape))
         {
             shape = new FieldShape();
             _shapes[source] = shape;
-            _open.Enqueue(source);
+            _unfilled.Enqueue(source);
         }
 
         return shape;
     }
 
-    private void Fill(FieldShape shape, object source)
+    private void FillShape(FieldShape shape, object source)
     {
         switch (source)
         {
@@ -78,8 +78,8 @@ internal sealed class SchemaShape
                 FillAvro(shape, type);
                 break;
             case AvroField field:
-                shape.Tags.AddRange(TextsOf(field.Properties.GetValueOrDefault(TagsMember)));
-                shape.Same.Add(ShapeOf(field.Type));
+                shape.Tags.AddRange(ReadStrings(field.Properties.GetValueOrDefault(TagsMember)));
+                shape.Same.Add(GetOrAddShape(field.Type));
                 break;
             case ProtoShape message:
                 FillProtobuf(shape, message);
@@ -88,11 +88,11 @@ internal sealed class SchemaShape
                 shape.Tags.AddRange(field.Tags);
                 if (field.IsMap)
                 {
-                    shape.Others = ShapeOf(field.Message!.Fields[1]);
+                    shape.Others = GetOrAddShape(field.Message!.Fields[1]);
                 }
                 else if (field.Message is { } inner)
                 {
-                    shape.Same.Add(ShapeOf(inner));
+                    shape.Same.Add(GetOrAddShape(inner));
                 }
 
                 break;
@@ -104,23 +104,23 @@ internal sealed class SchemaShape
 
     private void FillAvro(FieldShape shape, AvroType type)
     {
-        shape.Tags.AddRange(TextsOf(type.Properties.GetValueOrDefault(TagsMember)));
+        shape.Tags.AddRange(ReadStrings(type.Properties.GetValueOrDefault(TagsMember)));
         if (type.Kind == AvroKind.Map)
         {
-            shape.Others = ShapeOf(type.Parts[0]);
+            shape.Others = GetOrAddShape(type.Parts[0]);
         }
         else
         {
-            shape.Same.AddRange(type.Parts.Select(ShapeOf));
+            shape.Same.AddRange(type.Parts.Select(GetOrAddShape));
         }
 
         foreach (var field in type.Fields)
         {
-            shape.Members[field.Name] = MemberOf(field, $"{type.Name!.Full}.{field.Name}");
+            shape.Members[field.Name] = AddShapeWithMetadataTags(field, $"{type.Name!.Full}.{field.Name}");
             foreach (var alias in field.Aliases)
             {
                 // Records of older versions have the field under this name.
-                shape.Members.TryAdd(alias, ShapeOf(field));
+                shape.Members.TryAdd(alias, GetOrAddShape(field));
             }
         }
     }
@@ -136,22 +136,22 @@ internal sealed class SchemaShape
 
         foreach (var field in message.Fields)
         {
-            shape.Members[field.JsonName.ToString()] = MemberOf(field, $"{message.Name}.{field.Name}");
-            shape.Members.TryAdd(field.Name, ShapeOf(field));
+            shape.Members[field.JsonName.ToString()] = AddShapeWithMetadataTags(field, $"{message.Name}.{field.Name}");
+            shape.Members.TryAdd(field.Name, GetOrAddShape(field));
         }
     }
 
-    private FieldShape MemberOf(object field, string fullName)
+    private FieldShape AddShapeWithMetadataTags(object field, string fullName)
     {
-        var shape = ShapeOf(field);
+        var shape = GetOrAddShape(field);
         shape.Tags.AddRange(_schema.Metadata?.TagsOf(fullName) ?? []);
         return shape;
     }
 
     private void FillJson(FieldShape shape, JsonData json, JsonSchemaDocument document)
     {
-        shape.Tags.AddRange(TextsOf(json[TagsMember]));
-        shape.IsText = json.TextOf("type") == "string" || TextsOf(json["type"]).Contains("string");
+        shape.Tags.AddRange(ReadStrings(json[TagsMember]));
+        shape.IsText = json.TextOf("type") == "string" || ReadStrings(json["type"]).Contains("string");
         if (json.TextOf("title") == ConnectDecimal
             && int.TryParse(json["connect.parameters"]?["scale"]?.Text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var scale))
         {
@@ -160,18 +160,18 @@ internal sealed class SchemaShape
 
         JsonData?[] same =
         [
-            document.TargetOf(json),
-            document.DynamicTargetOf(json),
-            .. SamePlace.Select(keyword => json[keyword]).SelectMany(data => data is { Kind: JsonKind.Array } ? data.Items : [data!]),
+            document.FindReferenceTarget(json),
+            document.FindDynamicTarget(json),
+            .. SubschemaKeywords.Select(keyword => json[keyword]).SelectMany(data => data is { Kind: JsonKind.Array } ? data.Items : [data!]),
             .. GetSubschemas("dependentSchemas").Concat(GetSubschemas("dependencies")),
         ];
-        shape.Same.AddRange(same.OfType<JsonData>().Select(ShapeOf));
+        shape.Same.AddRange(same.OfType<JsonData>().Select(GetOrAddShape));
         // Patterns are not evaluated: the schema of a pattern counts for every member.
-        shape.Same.AddRange(GetSubschemas("patternProperties").Select(member => new FieldShape { Others = ShapeOf(member) }));
-        shape.Others = (json["additionalProperties"] ?? json["unevaluatedProperties"]) is { } others ? ShapeOf(others) : null;
+        shape.Same.AddRange(GetSubschemas("patternProperties").Select(member => new FieldShape { Others = GetOrAddShape(member) }));
+        shape.Others = (json["additionalProperties"] ?? json["unevaluatedProperties"]) is { } others ? GetOrAddShape(others) : null;
         foreach (var (name, member) in json["properties"]?.Members ?? [])
         {
-            shape.Members[name] = ShapeOf(member);
+            shape.Members[name] = GetOrAddShape(member);
         }
 
         IEnumerable<JsonData> GetSubschemas(string keyword) => json[keyword]?.Members.Values ?? Enumerable.Empty<JsonData>();

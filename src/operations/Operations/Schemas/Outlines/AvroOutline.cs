@@ -7,27 +7,27 @@ internal static class AvroOutline
 {
     public static List<OutlineType> TypesIn(AvroType type) =>
     [
-        .. LeavesOf(type).Where(leaf => leaf.Kind == AvroKind.Record)
-            .Select(record => new OutlineType(record.BranchName, record, record.Fields.Select(FieldOf))),
+        .. FindLeafTypes(type).Where(leaf => leaf.Kind == AvroKind.Record)
+            .Select(record => new OutlineType(record.BranchName, record, record.Fields.Select(CreateField))),
     ];
 
-    private static OutlineField FieldOf(AvroField field) => new(field.Name, NameOf(field.Type))
+    private static OutlineField CreateField(AvroField field) => new(field.Name, FormatTypeName(field.Type))
     {
         IsRequired = field.Default is null && !IsNullable(field.Type),
-        Default = field.Default is { } value ? JsonSchema.TextOf(value) : null,
+        Default = field.Default is { } value ? JsonSchema.ToJsonText(value) : null,
         Description = field.Doc ?? field.Type.Doc,
-        Symbols = [.. LeavesOf(field.Type).SelectMany(leaf => leaf.Symbols)],
+        Symbols = [.. FindLeafTypes(field.Type).SelectMany(leaf => leaf.Symbols)],
         Nested = TypesIn(field.Type),
     };
 
     private static bool IsNullable(AvroType type) => type.Kind == AvroKind.Null || (type.Kind == AvroKind.Union && type.Parts.Any(IsNullable));
 
-    private static IEnumerable<AvroType> LeavesOf(AvroType type) => type.Parts.Count == 0 ? [type] : type.Parts.SelectMany(LeavesOf).Distinct();
+    private static IEnumerable<AvroType> FindLeafTypes(AvroType type) => type.Parts.Count == 0 ? [type] : type.Parts.SelectMany(FindLeafTypes).Distinct();
 
-    private static string NameOf(AvroType type) => type switch
+    private static string FormatTypeName(AvroType type) => type switch
     {
-        { Kind: AvroKind.Union } => string.Join(" | ", type.Parts.Select(NameOf)),
-        { Kind: AvroKind.Array or AvroKind.Map } => $"{type.KindName}<{NameOf(type.Parts[0])}>",
+        { Kind: AvroKind.Union } => string.Join(" | ", type.Parts.Select(FormatTypeName)),
+        { Kind: AvroKind.Array or AvroKind.Map } => $"{type.KindName}<{FormatTypeName(type.Parts[0])}>",
         { LogicalType: "decimal" } => $"decimal({type.NumberOf("precision")}, {type.NumberOf("scale") ?? 0})",
         { LogicalType: { } logical } => $"{type.KindName} ({logical})",
         { Kind: AvroKind.Fixed } => $"fixed({type.Size})",

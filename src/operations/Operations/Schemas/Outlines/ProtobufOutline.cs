@@ -5,18 +5,18 @@ namespace Milena.Operations.Schemas.Outlines;
 /// <summary>Reads Protobuf's messages for a <see cref="SchemaOutline"/>.</summary>
 internal sealed class ProtobufOutline(ProtobufSchema schema)
 {
-    public List<OutlineType> Messages() => [.. schema.MessageNames.Select(name => TypeOf(schema.Shapes.FindType(name, null)!))];
+    public List<OutlineType> Messages() => [.. schema.MessageNames.Select(name => CreateType(schema.Shapes.FindType(name, null)!))];
 
-    private OutlineType TypeOf(ProtoType type) =>
-        new(type.FullName, type.Message!, type.Message!.AllFields.OrderBy(field => field.Number).Select(field => FieldOf(type, field)));
+    private OutlineType CreateType(ProtoType type) =>
+        new(type.FullName, type.Message!, type.Message!.AllFields.OrderBy(field => field.Number).Select(field => CreateField(type, field)));
 
-    private OutlineField FieldOf(ProtoType owner, ProtoField field)
+    private OutlineField CreateField(ProtoType owner, ProtoField field)
     {
         var type = ProtoTypes.Scalars.Contains(field.Type) ? null : schema.Shapes.FindType(field.Type, owner.FullName);
-        var defaultValue = OptionOf(field, "default");
+        var defaultValue = FindOption(field, "default");
         var defaultText = defaultValue?.Text is { } text ? $"\"{text}\"" : defaultValue?.Word;
-        var doc = OptionOf(field, $"{ProtoNames.MetaOption}.doc")
-            ?? OptionOf(field, ProtoNames.MetaOption)?.Members?.FirstOrDefault(member => member.Name == "doc").Value;
+        var doc = FindOption(field, $"{ProtoNames.MetaOption}.doc")
+            ?? FindOption(field, ProtoNames.MetaOption)?.Members?.FirstOrDefault(member => member.Name == "doc").Value;
         return new OutlineField(field.Name, FormatTypeName(owner, field))
         {
             Number = field.Number,
@@ -25,7 +25,7 @@ internal sealed class ProtobufOutline(ProtobufSchema schema)
             Description = doc?.Text,
             Symbols = [.. type?.Enum?.Constants.Select(constant => constant.Name) ?? []],
             // Well-known types, such as Timestamp, are read as single values.
-            Nested = type?.Message is null || type.FullName.StartsWith("google.protobuf.", StringComparison.Ordinal) ? [] : [TypeOf(type)],
+            Nested = type?.Message is null || type.FullName.StartsWith("google.protobuf.", StringComparison.Ordinal) ? [] : [CreateType(type)],
         };
     }
 
@@ -36,5 +36,5 @@ internal sealed class ProtobufOutline(ProtobufSchema schema)
         return oneOf is null ? name : $"{name} (oneof {oneOf.Name})";
     }
 
-    private static ProtoValue? OptionOf(ProtoField field, string name) => field.Options.FirstOrDefault(option => option.Name == name)?.Value;
+    private static ProtoValue? FindOption(ProtoField field, string name) => field.Options.FirstOrDefault(option => option.Name == name)?.Value;
 }

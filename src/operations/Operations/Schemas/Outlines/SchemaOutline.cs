@@ -13,14 +13,14 @@ public sealed class SchemaOutline
     private readonly List<OutlineField> _fields = [];
     private readonly HashSet<object> _enclosing = new(ReferenceEqualityComparer.Instance);
 
-    public SchemaOutline(ParsedSchema schema) => AddTypes(TypesOf(schema), depth: 0);
+    public SchemaOutline(ParsedSchema schema) => AddTypes(GetRootTypes(schema), depth: 0);
 
     public IReadOnlyList<OutlineField> Fields => _fields;
 
     /// <summary>Whether fields beyond <see cref="MaxFields"/> or <see cref="MaxDepth"/> are left out.</summary>
     public bool IsCut { get; private set; }
 
-    private static List<OutlineType> TypesOf(ParsedSchema schema) => schema switch
+    private static List<OutlineType> GetRootTypes(ParsedSchema schema) => schema switch
     {
         AvroSchema avro => AvroOutline.TypesIn(avro.Type),
         JsonSchema json => new JsonSchemaOutline(json.Document).TypesIn(json.Json),

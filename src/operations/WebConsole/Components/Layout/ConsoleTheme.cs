@@ -6,7 +6,7 @@ namespace Milena.WebConsole.Components.Layout;
 internal static class ConsoleTheme
 {
     // Use only the system fonts of the browser's machine, so that nothing is fetched from other sites.
-    private static readonly string[] Letters =
+    private static readonly string[] SystemFonts =
         ["system-ui", "-apple-system", "Segoe UI", "Roboto", "Helvetica Neue", "Noto Sans", "Arial", "sans-serif"];
 
     public static MudTheme Instance { get; } = new()
@@ -52,11 +52,11 @@ internal static class ConsoleTheme
         },
         Typography = new Typography
         {
-            Default = new DefaultTypography { FontFamily = Letters, FontSize = ".875rem", LineHeight = "1.45" },
-            H1 = new H1Typography { FontFamily = Letters, FontSize = "1.375rem", FontWeight = "600", LineHeight = "1.3", LetterSpacing = "0" },
-            H2 = new H2Typography { FontFamily = Letters, FontSize = "1.05rem", FontWeight = "600", LineHeight = "1.4", LetterSpacing = "0" },
-            Body1 = new Body1Typography { FontFamily = Letters, FontSize = ".875rem", LetterSpacing = "0" },
-            Button = new ButtonTypography { FontFamily = Letters, TextTransform = "none", FontWeight = "600", LetterSpacing = "0" },
+            Default = new DefaultTypography { FontFamily = SystemFonts, FontSize = ".875rem", LineHeight = "1.45" },
+            H1 = new H1Typography { FontFamily = SystemFonts, FontSize = "1.375rem", FontWeight = "600", LineHeight = "1.3", LetterSpacing = "0" },
+            H2 = new H2Typography { FontFamily = SystemFonts, FontSize = "1.05rem", FontWeight = "600", LineHeight = "1.4", LetterSpacing = "0" },
+            Body1 = new Body1Typography { FontFamily = SystemFonts, FontSize = ".875rem", LetterSpacing = "0" },
+            Button = new ButtonTypography { FontFamily = SystemFonts, TextTransform = "none", FontWeight = "600", LetterSpacing = "0" },
         },
         LayoutProperties = new LayoutProperties { DefaultBorderRadius = "6px" },
     };

@@ -6,13 +6,13 @@ namespace Milena.WebConsole.Components.Shared;
 /// <summary>Writes numbers as people read them.</summary>
 internal static class Amounts
 {
-    private static readonly string[] Sizes = ["B", "KB", "MB", "GB", "TB", "PB"];
+    private static readonly string[] SizeUnits = ["B", "KB", "MB", "GB", "TB", "PB"];
 
     /// <summary>Three digits and a unit: 1.23 MB.</summary>
     public static string Bytes(double bytes)
     {
         var unit = 0;
-        while (bytes >= 999.5 && unit < Sizes.Length - 1)
+        while (bytes >= 999.5 && unit < SizeUnits.Length - 1)
         {
             bytes /= 1000;
             unit++;
@@ -25,7 +25,7 @@ internal static class Amounts
             >= 10 => "0.0",
             _ => "0.00",
         };
-        return $"{bytes.ToString(format, CultureInfo.InvariantCulture)} {Sizes[unit]}";
+        return $"{bytes.ToString(format, CultureInfo.InvariantCulture)} {SizeUnits[unit]}";
     }
 
     /// <summary>All digits, in groups: 1,234,567.</summary>

@@ -33,9 +33,9 @@ internal sealed class CodeFlow(SsoProvider provider, SsoSessions sessions)
             {
                 options.Cookie.Name = CookieName;
                 options.Cookie.Path = "/";
-                Protect(options.Cookie);
+                SetCookiePolicy(options.Cookie);
             })
-            .AddOpenIdConnect(Configure);
+            .AddOpenIdConnect(ConfigureOpenIdConnect);
         // The handler would log the provider's errors unredacted. This class reports them instead.
         services.AddTransient(serviceProvider => new OpenIdConnectHandler(
             serviceProvider.GetRequiredService<IOptionsMonitor<OpenIdConnectOptions>>(), NullLoggerFactory.Instance, HtmlEncoder.Default, UrlEncoder.Default));
@@ -54,11 +54,11 @@ internal sealed class CodeFlow(SsoProvider provider, SsoSessions sessions)
         }
         catch (Exception e) when (e is OidcException or InvalidOperationException)
         {
-            await FailAsync(context, StatusCodes.Status503ServiceUnavailable, e.GetBaseException().Message);
+            await ReportFailedLoginAsync(context, StatusCodes.Status503ServiceUnavailable, e.GetBaseException().Message);
         }
     }
 
-    private void Configure(OpenIdConnectOptions options)
+    private void ConfigureOpenIdConnect(OpenIdConnectOptions options)
     {
         options.Authority = Settings.Issuer;
         options.RequireHttpsMetadata = !new Uri(Settings.Issuer).IsLoopback;
@@ -73,20 +73,20 @@ internal sealed class CodeFlow(SsoProvider provider, SsoSessions sessions)
         options.CallbackPath = CallbackPath;
         options.RemoteSignOutPath = PathString.Empty;
         options.SignedOutCallbackPath = PathString.Empty;
-        Protect(options.CorrelationCookie);
-        Protect(options.NonceCookie);
+        SetCookiePolicy(options.CorrelationCookie);
+        SetCookiePolicy(options.NonceCookie);
         options.Events.OnRedirectToIdentityProvider = CompleteRequestAsync;
         options.Events.OnTokenResponseReceived = ReadTokensAsync;
         options.Events.OnTicketReceived = OpenSessionAsync;
         options.Events.OnRemoteFailure = context =>
         {
             context.HandleResponse();
-            return FailAsync(context.HttpContext, StatusCodes.Status403Forbidden, ReasonOf(context.Failure!));
+            return ReportFailedLoginAsync(context.HttpContext, StatusCodes.Status403Forbidden, DescribeFailure(context.Failure!));
         };
     }
 
     /// <summary>Behind a proxy that ends TLS, only the console's URL tells whether the browser has it.</summary>
-    private void Protect(CookieBuilder cookie)
+    private void SetCookiePolicy(CookieBuilder cookie)
     {
         cookie.SameSite = SameSiteMode.Lax;
         cookie.SecurePolicy = HasTls ? CookieSecurePolicy.Always : CookieSecurePolicy.None;
@@ -119,7 +119,7 @@ internal sealed class CodeFlow(SsoProvider provider, SsoSessions sessions)
         context.Principal = sessions.Add(context.HttpContext.Features.Get<SsoSession>()!);
     }
 
-    private string ReasonOf(Exception failure) => failure switch
+    private string DescribeFailure(Exception failure) => failure switch
     {
         _ when failure.Data["error"] is string error => provider.Client.Explain(error, failure.Data["error_description"] as string),
         HttpRequestException or OperationCanceledException => string.Format(LoginTexts.Unreachable, failure.Message),
@@ -127,7 +127,7 @@ internal sealed class CodeFlow(SsoProvider provider, SsoSessions sessions)
         _ => failure.Message,
     };
 
-    private Task FailAsync(HttpContext context, int status, string reason)
+    private Task ReportFailedLoginAsync(HttpContext context, int status, string reason)
     {
         var redactedReason = provider.Client.Hide(reason);
         provider.Options.ReportFailure(HttpAccess.HostOf(context.Connection.RemoteIpAddress), redactedReason);

@@ -48,23 +48,23 @@ internal sealed class SingleSignOn
         services.AddScoped<CircuitHandler, SsoCircuit>();
     }
 
-    public void Use(IApplicationBuilder application) => application.UseAuthentication().Use(AdmitAsync);
+    public void Use(IApplicationBuilder application) => application.UseAuthentication().Use(AdmitRequestAsync);
 
     public void Map(IEndpointRouteBuilder routes)
     {
         var anonymousRoutes = routes.MapGroup("/sso").WithMetadata(new OpenToEverybody());
-        anonymousRoutes.MapGet("/login", context => _flow.BeginAsync(context, ReturnPathOf(context)));
+        anonymousRoutes.MapGet("/login", context => _flow.BeginAsync(context, GetSafeReturnPath(context)));
         anonymousRoutes.MapGet("/logout", LogOutAsync);
         anonymousRoutes.MapGet("/grant", WriteGrantAsync);
         routes.MapGet(PasswordPath, async context =>
         {
             _sessions.Find((await context.AuthenticateAsync()).Principal)?.End();
             await context.SignOutAsync();
-            context.Response.Redirect(ReturnPathOf(context));
+            context.Response.Redirect(GetSafeReturnPath(context));
         });
     }
 
-    private static string ReturnPathOf(HttpContext context)
+    private static string GetSafeReturnPath(HttpContext context)
     {
         if (context.Request.Query["return"] is not [['/', ..] path])
         {
@@ -75,10 +75,10 @@ internal sealed class SingleSignOn
         return isSafe ? path : "/";
     }
 
-    private static bool WantsPage(HttpRequest request) =>
+    private static bool IsPageRequest(HttpRequest request) =>
         HttpMethods.IsGet(request.Method) && request.Headers.Accept.ToString().Contains("text/html", StringComparison.Ordinal);
 
-    private async Task AdmitAsync(HttpContext context, RequestDelegate next)
+    private async Task AdmitRequestAsync(HttpContext context, RequestDelegate next)
     {
         var request = context.Request;
         if (request.Headers.Authorization.Count > 0 || request.Path.StartsWithSegments("/sso") || request.Path.Value is "/logout" or PasswordPath)
@@ -87,9 +87,9 @@ internal sealed class SingleSignOn
         }
         else if (_sessions.Find(context.User) is { } session && await session.CheckAsync() is { } grant)
         {
-            await ServeAsync(context, next, session, grant);
+            await ServeWithSessionAsync(context, next, session, grant);
         }
-        else if (context.Connection.ClientCertificate is null && WantsPage(request))
+        else if (context.Connection.ClientCertificate is null && IsPageRequest(request))
         {
             await OfferLoginAsync(context);
         }
@@ -118,7 +118,7 @@ internal sealed class SingleSignOn
             context, StatusCodes.Status200OK, "Milena", "", (LoginTexts.WithSso, login), (LoginTexts.WithPassword, $"{PasswordPath}{query}"));
     }
 
-    private async Task ServeAsync(HttpContext context, RequestDelegate next, SsoSession session, SsoGrant grant)
+    private async Task ServeWithSessionAsync(HttpContext context, RequestDelegate next, SsoSession session, SsoGrant grant)
     {
         context.Features.Set(_options.CallerOf(new Requester(grant.User, HttpAccess.HostOf(context.Connection.RemoteIpAddress))));
         context.Features.Set(grant);
@@ -133,7 +133,7 @@ internal sealed class SingleSignOn
                 await next(context);
             }
         }
-        catch (RejectedException e) when (e.ErrorCode == HttpAccess.Forbidden && WantsPage(context.Request))
+        catch (RejectedException e) when (e.ErrorCode == HttpAccess.Forbidden && IsPageRequest(context.Request))
         {
             var groups = (_options.Claims.GroupsClaim, grant.User.Groups) switch
             {

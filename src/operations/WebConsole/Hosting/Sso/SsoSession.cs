@@ -25,7 +25,7 @@ internal sealed class SsoSession
         _idToken = idToken;
         _refreshToken = refreshToken;
         _grant = new SsoGrant(idToken.User);
-        Schedule();
+        ScheduleRenewal();
     }
 
     /// <summary>The newest grant. Once that has ended, so has the session.</summary>
@@ -52,7 +52,7 @@ internal sealed class SsoSession
             }
             else if (_renewal.IsCompleted && Now >= RenewAt && !_grant.Ended.IsCompleted)
             {
-                _renewal = Task.Run(RenewAsync);
+                _renewal = Task.Run(RenewTokensAsync);
             }
         }
 
@@ -102,7 +102,7 @@ internal sealed class SsoSession
         return _idToken.Text;
     }
 
-    private async Task RenewAsync()
+    private async Task RenewTokensAsync()
     {
         var isRejected = false;
         try
@@ -135,12 +135,12 @@ internal sealed class SsoSession
                 previousGrant.End();
             }
 
-            Schedule();
+            ScheduleRenewal();
         }
     }
 
     /// <summary>Half of the remaining time leaves room for further attempts while the provider is down.</summary>
-    private void Schedule()
+    private void ScheduleRenewal()
     {
         var pauseTicks = Math.Max(TokenTimeLeft.Ticks / 2, MinPause.Ticks);
         var next = Now.AddTicks(Math.Min(pauseTicks, _provider.Options.Settings.RenewalInterval.Ticks));

@@ -17,8 +17,8 @@ internal sealed class SsoSessions
     /// <returns>The content of the cookie.</returns>
     public ClaimsPrincipal Add(SsoSession session)
     {
-        Trim(_sessions.Where(other => Principal.ByName.Equals(other.Value.Grant.User, session.Grant.User)), MaxPerUser - 1);
-        Trim(_sessions.ToArray(), MaxSessions - 1);
+        EvictSessions(_sessions.Where(other => Principal.ByName.Equals(other.Value.Grant.User, session.Grant.User)), MaxPerUser - 1);
+        EvictSessions(_sessions.ToArray(), MaxSessions - 1);
         var key = RandomNumberGenerator.GetHexString(64);
         _sessions[key] = session;
         return new ClaimsPrincipal(new ClaimsIdentity([new Claim(KeyClaim, key)], "OIDC"));
@@ -30,7 +30,7 @@ internal sealed class SsoSessions
     public SsoSession? FindByGrant(string id) => _sessions.Values.FirstOrDefault(session => session.Grant.Id == id);
 
     /// <summary>Keeps the sessions that were used last.</summary>
-    private void Trim(IEnumerable<KeyValuePair<string, SsoSession>> sessions, int keep)
+    private void EvictSessions(IEnumerable<KeyValuePair<string, SsoSession>> sessions, int keep)
     {
         var ranked = sessions.OrderBy(entry => entry.Value.Grant.Ended.IsCompleted).ThenByDescending(entry => entry.Value.RenewAt);
         foreach (var (key, session) in ranked.Skip(keep))

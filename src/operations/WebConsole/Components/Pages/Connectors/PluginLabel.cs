@@ -28,7 +28,7 @@ internal sealed partial record PluginLabel(ConnectorPlugin Plugin, string Title,
 
     public static PluginLabel Of(ConnectorPlugin plugin)
     {
-        var key = KeyOf(plugin.Class);
+        var key = GetResourceKey(plugin.Class);
         var title = plugin.Title ?? FindBuiltInText("Title") ?? WordStart().Replace(key, " ");
         var description = FindBuiltInText("Text") ?? plugin.Description ?? plugin.Class;
         return new PluginLabel(plugin, title, description);
@@ -39,14 +39,14 @@ internal sealed partial record PluginLabel(ConnectorPlugin Plugin, string Title,
     /// <param name="className">As a connector's settings have it: with or without the package and the suffix.</param>
     public static PluginLabel Of(string className, IReadOnlyList<ConnectorPlugin> plugins) => Of(
         plugins.FirstOrDefault(plugin => plugin.Class == className)
-            ?? plugins.FirstOrDefault(plugin => KeyOf(plugin.Class) == KeyOf(className))
+            ?? plugins.FirstOrDefault(plugin => GetResourceKey(plugin.Class) == GetResourceKey(className))
             ?? new ConnectorPlugin(className, "unknown", ""));
 
     /// <summary>Whether each word is in the title, the description, the class or the kind.</summary>
     public bool Matches(string? search) => (search ?? "").Split(' ', StringSplitOptions.RemoveEmptyEntries)
         .All(word => $"{Title} {Description} {Plugin.Class} {Plugin.Kind}".Contains(word, StringComparison.OrdinalIgnoreCase));
 
-    private static string KeyOf(string className) => Suffix().Replace(Workers.ShortName(className), "");
+    private static string GetResourceKey(string className) => Suffix().Replace(Workers.ShortName(className), "");
 
     [GeneratedRegex("(?<=.)Connector$")]
     private static partial Regex Suffix();

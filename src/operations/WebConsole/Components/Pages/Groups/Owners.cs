@@ -24,8 +24,8 @@ internal sealed record Owners(IReadOnlyDictionary<string, GroupOwner> ByGroup, s
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         deadline.CancelAfter(Timeout);
         using var sql = cluster.OpenSql();
-        var connectorsRequest = RequestAsync(Workers.ConnectorsOf(cluster)?.ListAsync(deadline.Token));
-        var queriesRequest = RequestAsync(sql is null ? null : SqlCatalog.LoadQueriesAsync(sql, deadline.Token));
+        var connectorsRequest = ToListingAsync(Workers.ConnectorsOf(cluster)?.ListAsync(deadline.Token));
+        var queriesRequest = ToListingAsync(sql is null ? null : SqlCatalog.LoadQueriesAsync(sql, deadline.Token));
         var connectors = await connectorsRequest;
         var queries = await queriesRequest;
         return new(
@@ -44,7 +44,7 @@ internal sealed record Owners(IReadOnlyDictionary<string, GroupOwner> ByGroup, s
         return Problem is null ? null : string.Format(null, GroupTexts.OwnerUnknown, Problem);
     }
 
-    private static async Task<Listing<T>> RequestAsync<T>(Task<IReadOnlyList<T>>? response)
+    private static async Task<Listing<T>> ToListingAsync<T>(Task<IReadOnlyList<T>>? response)
     {
         try
         {

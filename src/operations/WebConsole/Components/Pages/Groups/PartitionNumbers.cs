@@ -40,7 +40,7 @@ internal static class PartitionNumbers
         foreach (var part in text.Split(',', StringSplitOptions.TrimEntries))
         {
             var ends = part.Split('-', StringSplitOptions.TrimEntries);
-            if (ends.Length > 2 || !TryRead(ends[0], out var first) || !TryRead(ends[^1], out var last) || last < first)
+            if (ends.Length > 2 || !TryParsePartition(ends[0], out var first) || !TryParsePartition(ends[^1], out var last) || last < first)
             {
                 throw new FormatException(string.Format(null, GroupTexts.BadPartitions, text));
             }
@@ -51,6 +51,6 @@ internal static class PartitionNumbers
         return partitions;
     }
 
-    private static bool TryRead(string text, out int number) =>
+    private static bool TryParsePartition(string text, out int number) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number) && number < MaxPartitions;
 }

@@ -29,15 +29,15 @@ internal static class MirrorLabels
     };
 
     /// <summary>A lag that is not known never looks like none.</summary>
-    public static string RecordsOf(MirrorTopicStatus topic) => topic.RecordsBehind is { } records ? Amounts.Count(records) : Missing(topic);
+    public static string RecordsOf(MirrorTopicStatus topic) => topic.RecordsBehind is { } records ? Amounts.Count(records) : DescribeMissingLag(topic);
 
     /// <inheritdoc cref="RecordsOf"/>
     public static string TimeOf(MirrorTopicStatus topic) => topic.SinceInStep() switch
     {
-        null => Missing(topic),
+        null => DescribeMissingLag(topic),
         { TotalSeconds: < 1 } => MirrorTexts.BelowSecond,
         { } time => Amounts.Duration(time),
     };
 
-    private static string Missing(MirrorTopicStatus topic) => topic.IsFromSource() ? MirrorTexts.NotKnown : "–";
+    private static string DescribeMissingLag(MirrorTopicStatus topic) => topic.IsFromSource() ? MirrorTexts.NotKnown : "–";
 }

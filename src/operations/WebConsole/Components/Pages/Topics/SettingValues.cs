@@ -46,7 +46,7 @@ internal static class SettingValues
         }
 
         // Many broker settings are the defaults of topic settings, and have the same name with a prefix.
-        return Find(setting.Name) ?? Find(Without(setting.Name, "log.cleaner.")) ?? Find(Without(setting.Name, "log."));
+        return FindDescription(setting.Name) ?? FindDescription(StripPrefix(setting.Name, "log.cleaner.")) ?? FindDescription(StripPrefix(setting.Name, "log."));
     }
 
     public static string SourceOf(ConfigSource source) => source switch
@@ -59,8 +59,8 @@ internal static class SettingValues
         _ => source.ToString(),
     };
 
-    private static string? Find(string? name) => name is null ? null : SettingTexts.ResourceManager.GetString(name, SettingTexts.Culture);
+    private static string? FindDescription(string? name) => name is null ? null : SettingTexts.ResourceManager.GetString(name, SettingTexts.Culture);
 
-    private static string? Without(string name, string prefix) =>
+    private static string? StripPrefix(string name, string prefix) =>
         name.StartsWith(prefix, StringComparison.Ordinal) ? name[prefix.Length..] : null;
 }
