@@ -14,8 +14,8 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
     private const int MaxBytes = 1 << 20;
 
     private readonly ArrayBufferWriter<byte> _batch = new();
-    private int _rows;
-    private long _written;
+    private int _rowsInBatch;
+    private long _rowsWritten;
 
     public async Task<long> WriteAsync<T>(IAsyncEnumerable<T> rows, CancellationToken cancellation)
     {
@@ -24,13 +24,13 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
         while (true)
         {
             var next = enumerator.MoveNextAsync().AsTask();
-            var isBatchFull = _rows == MaxRows || _batch.WrittenCount >= MaxBytes;
+            var isBatchFull = _rowsInBatch == MaxRows || _batch.WrittenCount >= MaxBytes;
             var shouldSend = isBatchFull || !next.IsCompleted;
-            if (_rows > 0 && shouldSend)
+            if (_rowsInBatch > 0 && shouldSend)
             {
                 try
                 {
-                    await SendAsync(cancellation);
+                    await SendBatchAsync(cancellation);
                 }
                 catch
                 {
@@ -46,18 +46,18 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
                 break;
             }
 
-            await AddAsync(enumerator.Current, cancellation);
+            await AddRowToBatchAsync(enumerator.Current, cancellation);
         }
 
-        if (_rows > 0)
+        if (_rowsInBatch > 0)
         {
-            await SendAsync(cancellation);
+            await SendBatchAsync(cancellation);
         }
 
-        return _written;
+        return _rowsWritten;
     }
 
-    private async ValueTask AddAsync<T>(T row, CancellationToken cancellation)
+    private async ValueTask AddRowToBatchAsync<T>(T row, CancellationToken cancellation)
     {
         if (!connection.Fields.TryGetValue(source, out var fields))
         {
@@ -65,7 +65,7 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
             connection.Fields[source] = fields;
         }
 
-        if (_rows == 0)
+        if (_rowsInBatch == 0)
         {
             _batch.Write(Json.Write(writer => writer.WriteString("target", source)).Span);
             _batch.Write("\n"u8);
@@ -77,10 +77,10 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
         }
 
         _batch.Write("\n"u8);
-        _rows++;
+        _rowsInBatch++;
     }
 
-    private async Task SendAsync(CancellationToken cancellation)
+    private async Task SendBatchAsync(CancellationToken cancellation)
     {
         try
         {
@@ -90,7 +90,7 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
             while (await lines.ReadAsync(cancellation) is { } line)
             {
                 var result = Connection.Parse(line);
-                if (ResponseParser.TextOf(result, "status") != "ok")
+                if (ResponseParser.GetText(result, "status") != "ok")
                 {
                     throw Connection.ErrorOf(result, FormatRowPrefix(result));
                 }
@@ -98,9 +98,9 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
                 acknowledged++;
             }
 
-            if (acknowledged < _rows)
+            if (acknowledged < _rowsInBatch)
             {
-                throw new SqlClientException(0, $"The server has acknowledged {acknowledged} of {_rows} rows.");
+                throw new SqlClientException(0, $"The server has acknowledged {acknowledged} of {_rowsInBatch} rows.");
             }
         }
         catch (SqlClientException)
@@ -110,8 +110,8 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
             throw;
         }
 
-        _written += _rows;
-        _rows = 0;
+        _rowsWritten += _rowsInBatch;
+        _rowsInBatch = 0;
         _batch.ResetWrittenCount();
     }
 
@@ -120,7 +120,7 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
     {
         if (result.TryGetProperty("seq", out var sequence) && sequence.TryGetInt64(out var indexInBatch))
         {
-            return $"Row {_written + indexInBatch + 1}: ";
+            return $"Row {_rowsWritten + indexInBatch + 1}: ";
         }
 
         return "";

@@ -12,7 +12,7 @@ internal sealed class LineReader(Stream response) : IAsyncDisposable
     private readonly PipeReader _reader = PipeReader.Create(response);
 
     /// <summary>The position after the line that was returned last.</summary>
-    private SequencePosition? _next;
+    private SequencePosition? _nextLineStart;
 
     /// <returns>The next line that is not blank, valid until the next call; null at the end.</returns>
     /// <exception cref="InvalidDataException">The line is longer than the limit.</exception>
@@ -21,10 +21,10 @@ internal sealed class LineReader(Stream response) : IAsyncDisposable
         var searchedBytes = 0L;
         while (true)
         {
-            if (_next is { } next)
+            if (_nextLineStart is { } next)
             {
                 _reader.AdvanceTo(next);
-                _next = null;
+                _nextLineStart = null;
                 searchedBytes = 0;
             }
 
@@ -32,7 +32,7 @@ internal sealed class LineReader(Stream response) : IAsyncDisposable
             var buffer = result.Buffer;
             if (buffer.Slice(searchedBytes).PositionOf((byte)'\n') is { } end)
             {
-                _next = buffer.GetPosition(1, end);
+                _nextLineStart = buffer.GetPosition(1, end);
                 var line = buffer.Slice(0, end);
                 if (!IsBlank(line))
                 {
@@ -42,7 +42,7 @@ internal sealed class LineReader(Stream response) : IAsyncDisposable
             else if (result.IsCompleted)
             {
                 // The last line may have no line break.
-                _next = buffer.End;
+                _nextLineStart = buffer.End;
                 return IsBlank(buffer) ? null : buffer;
             }
             else

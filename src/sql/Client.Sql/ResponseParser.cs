@@ -6,17 +6,17 @@ namespace Milena.Client.Sql;
 internal static class ResponseParser
 {
     /// <exception cref="SqlClientException">The statement has failed.</exception>
-    public static SqlResult ResultOf(JsonElement response, Connection connection)
+    public static SqlResult ParseResult(JsonElement response, Connection connection)
     {
-        var statement = TextOf(response, "statementText");
+        var statement = GetText(response, "statementText");
         if (!response.TryGetProperty("commandStatus", out var status))
         {
-            return new SqlResult(TextOf(response, "@type"), statement, TextOrNull(response, "message"), TextOrNull(response, "queryId"), response);
+            return new SqlResult(GetText(response, "@type"), statement, GetTextOrNull(response, "message"), GetTextOrNull(response, "queryId"), response);
         }
 
-        if (TextOf(status, "status") == "ERROR")
+        if (GetText(status, "status") == "ERROR")
         {
-            throw new SqlClientException(SqlClientException.BadStatement, TextOf(status, "message"), statement);
+            throw new SqlClientException(SqlClientException.BadStatement, GetText(status, "message"), statement);
         }
 
         if (response.TryGetProperty("commandSequenceNumber", out var number) && number.TryGetInt64(out var command))
@@ -24,49 +24,49 @@ internal static class ResponseParser
             connection.Executed(command);
         }
 
-        return new SqlResult(TextOf(response, "@type"), statement, TextOf(status, "message"), TextOrNull(status, "queryId"), response);
+        return new SqlResult(GetText(response, "@type"), statement, GetText(status, "message"), GetTextOrNull(status, "queryId"), response);
     }
 
-    public static IReadOnlyList<SqlSource> SourcesOf(JsonElement sources) => ListOf(sources, source => new SqlSource(
-        TextOf(source, "name"),
-        TextOf(source, "topic"),
-        TextOf(source, "keyFormat"),
-        TextOf(source, "valueFormat"),
+    public static IReadOnlyList<SqlSource> ParseSources(JsonElement sources) => ParseList(sources, source => new SqlSource(
+        GetText(source, "name"),
+        GetText(source, "topic"),
+        GetText(source, "keyFormat"),
+        GetText(source, "valueFormat"),
         source.TryGetProperty("isWindowed", out var isWindowed) && isWindowed.ValueKind == JsonValueKind.True));
 
-    public static IReadOnlyList<SqlTopic> TopicsOf(JsonElement topics) => ListOf(topics, topic =>
+    public static IReadOnlyList<SqlTopic> ParseTopics(JsonElement topics) => ParseList(topics, topic =>
     {
-        var replicas = ListOf(PropertyOf(topic, "replicaInfo"), count => count.GetInt32());
-        return new SqlTopic(TextOf(topic, "name"), replicas.Count, replicas.DefaultIfEmpty().Min());
+        var replicas = ParseList(GetPropertyOrDefault(topic, "replicaInfo"), count => count.GetInt32());
+        return new SqlTopic(GetText(topic, "name"), replicas.Count, replicas.DefaultIfEmpty().Min());
     });
 
-    public static IReadOnlyList<SqlRunningQuery> QueriesOf(JsonElement queries) => ListOf(queries, query => new SqlRunningQuery(
-        TextOf(query, "id"), TextOf(query, "queryString"), TextOf(query, "queryType"), StateOf(query),
-        ListOf(PropertyOf(query, "sinks"), sink => sink.ToString())));
+    public static IReadOnlyList<SqlRunningQuery> ParseQueries(JsonElement queries) => ParseList(queries, query => new SqlRunningQuery(
+        GetText(query, "id"), GetText(query, "queryString"), GetText(query, "queryType"), ParseQueryState(query),
+        ParseList(GetPropertyOrDefault(query, "sinks"), sink => sink.ToString())));
 
     /// <summary>Like ksqlDB, servers report a paused query as RUNNING. Only its status counts show the pause.</summary>
-    private static string StateOf(JsonElement query)
+    private static string ParseQueryState(JsonElement query)
     {
-        var statusCounts = PropertyOf(query, "statusCount");
-        var isPaused = PropertyOf(statusCounts, "PAUSED").ValueKind == JsonValueKind.Number;
-        return isPaused ? "PAUSED" : TextOf(query, "state");
+        var statusCounts = GetPropertyOrDefault(query, "statusCount");
+        var isPaused = GetPropertyOrDefault(statusCounts, "PAUSED").ValueKind == JsonValueKind.Number;
+        return isPaused ? "PAUSED" : GetText(query, "state");
     }
 
-    public static SqlSourceDescription DescriptionOf(JsonElement source) => new(
-        TextOf(source, "name"),
-        TextOf(source, "type"),
-        TextOf(source, "topic"),
-        TextOf(source, "keyFormat"),
-        TextOf(source, "valueFormat"),
-        TextOrNull(source, "windowType"),
-        ColumnsOf(PropertyOf(source, "fields")),
-        ListOf(PropertyOf(source, "readQueries"), query => TextOf(query, "id")),
-        ListOf(PropertyOf(source, "writeQueries"), query => TextOf(query, "id")));
+    public static SqlSourceDescription ParseSourceDescription(JsonElement source) => new(
+        GetText(source, "name"),
+        GetText(source, "type"),
+        GetText(source, "topic"),
+        GetText(source, "keyFormat"),
+        GetText(source, "valueFormat"),
+        GetTextOrNull(source, "windowType"),
+        ParseColumns(GetPropertyOrDefault(source, "fields")),
+        ParseList(GetPropertyOrDefault(source, "readQueries"), query => GetText(query, "id")),
+        ParseList(GetPropertyOrDefault(source, "writeQueries"), query => GetText(query, "id")));
 
-    public static IReadOnlyList<SqlColumn> ColumnsOf(JsonElement fields) =>
-        ListOf(fields, field => new SqlColumn(TextOf(field, "name"), TypeOf(PropertyOf(field, "schema")), TextOf(field, "type") == "KEY"));
+    public static IReadOnlyList<SqlColumn> ParseColumns(JsonElement fields) =>
+        ParseList(fields, field => new SqlColumn(GetText(field, "name"), FormatType(GetPropertyOrDefault(field, "schema")), GetText(field, "type") == "KEY"));
 
-    public static SqlServerInfo InfoOf(JsonElement response)
+    public static SqlServerInfo ParseServerInfo(JsonElement response)
     {
         if (response.ValueKind != JsonValueKind.Object || !response.TryGetProperty("KsqlServerInfo", out var info))
         {
@@ -74,25 +74,25 @@ internal static class ResponseParser
         }
 
         return new SqlServerInfo(
-            TextOf(info, "version"), TextOf(info, "kafkaClusterId"), TextOf(info, "ksqlServiceId"), TextOf(info, "serverStatus"));
+            GetText(info, "version"), GetText(info, "kafkaClusterId"), GetText(info, "ksqlServiceId"), GetText(info, "serverStatus"));
     }
 
     /// <summary>A type as SQL writes it.</summary>
-    public static string TypeOf(JsonElement schema) => TextOf(schema, "type") switch
+    public static string FormatType(JsonElement schema) => GetText(schema, "type") switch
     {
-        "ARRAY" => $"ARRAY<{TypeOf(PropertyOf(schema, "memberSchema"))}>",
-        "MAP" => $"MAP<STRING, {TypeOf(PropertyOf(schema, "memberSchema"))}>",
-        "STRUCT" => $"STRUCT<{string.Join(", ", ListOf(PropertyOf(schema, "fields"), FormatStructField))}>",
+        "ARRAY" => $"ARRAY<{FormatType(GetPropertyOrDefault(schema, "memberSchema"))}>",
+        "MAP" => $"MAP<STRING, {FormatType(GetPropertyOrDefault(schema, "memberSchema"))}>",
+        "STRUCT" => $"STRUCT<{string.Join(", ", ParseList(GetPropertyOrDefault(schema, "fields"), FormatStructField))}>",
         "DECIMAL" when schema.TryGetProperty("parameters", out var parameters) =>
-            $"DECIMAL({PropertyOf(parameters, "precision")}, {PropertyOf(parameters, "scale")})",
+            $"DECIMAL({GetPropertyOrDefault(parameters, "precision")}, {GetPropertyOrDefault(parameters, "scale")})",
         var type => type,
     };
 
     /// <returns>Empty if the element is not a list.</returns>
-    public static IReadOnlyList<T> ListOf<T>(JsonElement list, Func<JsonElement, T> read) =>
+    public static IReadOnlyList<T> ParseList<T>(JsonElement list, Func<JsonElement, T> read) =>
         list.ValueKind == JsonValueKind.Array ? [.. list.EnumerateArray().Select(read)] : [];
 
-    public static JsonElement PropertyOf(JsonElement value, string name)
+    public static JsonElement GetPropertyOrDefault(JsonElement value, string name)
     {
         if (value.ValueKind == JsonValueKind.Object && value.TryGetProperty(name, out var property))
         {
@@ -103,14 +103,14 @@ internal static class ResponseParser
     }
 
     /// <returns>Empty where there is none.</returns>
-    public static string TextOf(JsonElement value, string name) => TextOrNull(value, name) ?? "";
+    public static string GetText(JsonElement value, string name) => GetTextOrNull(value, name) ?? "";
 
-    private static string? TextOrNull(JsonElement value, string name)
+    private static string? GetTextOrNull(JsonElement value, string name)
     {
-        var property = PropertyOf(value, name);
+        var property = GetPropertyOrDefault(value, name);
         return property.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null ? null : property.ToString();
     }
 
     private static string FormatStructField(JsonElement field) =>
-        $"{SqlNames.Quoted(TextOf(field, "name"))} {TypeOf(PropertyOf(field, "schema"))}";
+        $"{SqlNames.QuoteIfNeeded(GetText(field, "name"))} {FormatType(GetPropertyOrDefault(field, "schema"))}";
 }

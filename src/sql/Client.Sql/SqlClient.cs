@@ -76,7 +76,7 @@ public sealed class SqlClient : IDisposable
 
     /// <summary>Begins a <c>SELECT</c>, and returns when its columns are known. The caller disposes it.</summary>
     public Task<SqlQuery> OpenQueryAsync(SqlStatement sql, CancellationToken cancellation = default) =>
-        SqlQuery.OpenAsync(_connection, QueryOf(sql), cancellation);
+        SqlQuery.OpenAsync(_connection, BuildQueryRequest(sql), cancellation);
 
     /// <summary>Ends a query that this or another client has begun.</summary>
     /// <param name="id">
@@ -116,7 +116,7 @@ public sealed class SqlClient : IDisposable
         });
         using var response = await _connection.PostAsync("ksql", request, Connection.KsqlJson, cancellation);
         var responses = await Connection.JsonOfAsync(response, cancellation);
-        return [.. responses.EnumerateArray().Select(result => ResponseParser.ResultOf(result, _connection))];
+        return [.. responses.EnumerateArray().Select(result => ResponseParser.ParseResult(result, _connection))];
     }
 
     /// <summary>Writes a row into a stream or table, and returns when it is in the topic.</summary>
@@ -137,28 +137,28 @@ public sealed class SqlClient : IDisposable
 
     /// <summary>All streams.</summary>
     public async Task<IReadOnlyList<SqlSource>> ListStreamsAsync(CancellationToken cancellation = default) =>
-        ResponseParser.SourcesOf(await RequestAsync("LIST STREAMS;", "streams", cancellation));
+        ResponseParser.ParseSources(await ExecuteAndGetPropertyAsync("LIST STREAMS;", "streams", cancellation));
 
     /// <summary>All tables.</summary>
     public async Task<IReadOnlyList<SqlSource>> ListTablesAsync(CancellationToken cancellation = default) =>
-        ResponseParser.SourcesOf(await RequestAsync("LIST TABLES;", "tables", cancellation));
+        ResponseParser.ParseSources(await ExecuteAndGetPropertyAsync("LIST TABLES;", "tables", cancellation));
 
     /// <summary>The topics of the cluster.</summary>
     public async Task<IReadOnlyList<SqlTopic>> ListTopicsAsync(CancellationToken cancellation = default) =>
-        ResponseParser.TopicsOf(await RequestAsync("LIST TOPICS;", "topics", cancellation));
+        ResponseParser.ParseTopics(await ExecuteAndGetPropertyAsync("LIST TOPICS;", "topics", cancellation));
 
     /// <summary>The queries that run.</summary>
     public async Task<IReadOnlyList<SqlRunningQuery>> ListQueriesAsync(CancellationToken cancellation = default) =>
-        ResponseParser.QueriesOf(await RequestAsync("LIST QUERIES;", "queries", cancellation));
+        ResponseParser.ParseQueries(await ExecuteAndGetPropertyAsync("LIST QUERIES;", "queries", cancellation));
 
     /// <summary>A stream or table with its columns.</summary>
     /// <param name="source">The name of the stream or table. It is case-insensitive unless it is in backticks.</param>
     public async Task<SqlSourceDescription> DescribeAsync(string source, CancellationToken cancellation = default) =>
-        ResponseParser.DescriptionOf(await DescribeAsJsonAsync(source, cancellation));
+        ResponseParser.ParseSourceDescription(await DescribeAsJsonAsync(source, cancellation));
 
     /// <summary>The server's version, and the cluster that it works for.</summary>
     public async Task<SqlServerInfo> GetServerInfoAsync(CancellationToken cancellation = default) =>
-        ResponseParser.InfoOf(await _connection.GetAsync("info", cancellation));
+        ResponseParser.ParseServerInfo(await _connection.GetAsync("info", cancellation));
 
     /// <inheritdoc/>
     public void Dispose() => _connection.Dispose();
@@ -177,9 +177,9 @@ public sealed class SqlClient : IDisposable
     }
 
     internal Task<JsonElement> DescribeAsJsonAsync(string source, CancellationToken cancellation) =>
-        RequestAsync($"DESCRIBE {SqlNames.InStatement(source)};", "sourceDescription", cancellation);
+        ExecuteAndGetPropertyAsync($"DESCRIBE {SqlNames.QuoteForStatement(source)};", "sourceDescription", cancellation);
 
-    private async Task<JsonElement> RequestAsync(string sql, string property, CancellationToken cancellation)
+    private async Task<JsonElement> ExecuteAndGetPropertyAsync(string sql, string property, CancellationToken cancellation)
     {
         var results = await ExecuteAsync(sql, cancellation);
         if (results is not [var result] || !result.Json.TryGetProperty(property, out var response))
@@ -190,7 +190,7 @@ public sealed class SqlClient : IDisposable
         return response;
     }
 
-    private ReadOnlyMemory<byte> QueryOf(SqlStatement sql) => Json.Write(writer =>
+    private ReadOnlyMemory<byte> BuildQueryRequest(SqlStatement sql) => Json.Write(writer =>
     {
         writer.WriteString("sql", sql.ToString());
         WriteProperties(writer, "properties");

@@ -4,26 +4,26 @@ namespace Milena.Client.Sql;
 internal static class SqlNames
 {
     /// <summary>Quotes a name as a user typed it, so that it can be used in any statement, even if it is a keyword.</summary>
-    public static string InStatement(string typed)
+    public static string QuoteForStatement(string typed)
     {
         if (typed is ['`', .., '`'] or ['"', .., '"'])
         {
             return typed;
         }
 
-        var name = IsPlain(typed) ? typed.ToUpperInvariant() : typed;
+        var name = IsSimpleIdentifier(typed) ? typed.ToUpperInvariant() : typed;
         return EncloseInBackticks(name);
     }
 
     /// <summary>The exact name, in quotes only if it needs them.</summary>
-    public static string Quoted(string name)
+    public static string QuoteIfNeeded(string name)
     {
-        var needsQuotes = !IsPlain(name) || name.Any(char.IsAsciiLetterLower);
+        var needsQuotes = !IsSimpleIdentifier(name) || name.Any(char.IsAsciiLetterLower);
         return needsQuotes ? EncloseInBackticks(name) : name;
     }
 
     private static string EncloseInBackticks(string name) => $"`{name.Replace("`", "``", StringComparison.Ordinal)}`";
 
-    private static bool IsPlain(string name) =>
+    private static bool IsSimpleIdentifier(string name) =>
         name.Length > 0 && !char.IsAsciiDigit(name[0]) && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '_');
 }

@@ -42,14 +42,14 @@ public sealed class SqlRow
 
     /// <summary>The value at a zero-based index.</summary>
     /// <exception cref="InvalidCastException">The value is of another type.</exception>
-    public T Get<T>(int index) => SqlValues.Read<T>(_values[index], Columns[index]);
+    public T Get<T>(int index) => SqlValues.ReadColumn<T>(_values[index], Columns[index]);
 
     /// <summary>
     /// The row as an object: each column sets the property with its name, ignoring case and underscores. A row with one column can also be
     /// read as a single value.
     /// </summary>
     /// <exception cref="InvalidCastException">The columns do not fit the type.</exception>
-    public T To<T>() => SqlValues.Read<T>(Columns, _values);
+    public T To<T>() => SqlValues.ReadRow<T>(Columns, _values);
 
     /// <summary>For logs and debuggers.</summary>
     public override string ToString() => string.Join(", ", Columns.Zip(_values, (column, value) => $"{column.Name}={value.GetRawText()}"));

@@ -49,7 +49,7 @@ public sealed class SqlStatement
     {
         if (_scanner.Place == SqlRegion.Code)
         {
-            var sql = value is SqlStatement statement ? statement._text.ToString() : Literal(value);
+            var sql = value is SqlStatement statement ? statement._text.ToString() : FormatLiteral(value);
             // Insert a space if needed: two minus signs would start a comment, and two adjacent strings would merge into one.
             var needsSpace = sql is ['-' or '\'', ..] && _scanner.Last == sql[0];
             AppendLiteral(needsSpace ? $" {sql}" : sql);
@@ -63,7 +63,7 @@ public sealed class SqlStatement
             SqlRegion.DoubleQuotedName => "\"",
             _ => throw new ArgumentException("A value stands within a comment."),
         };
-        var text = Plain(value) ?? throw new ArgumentException($"A value within quotes is null or a list: {_text}…");
+        var text = FormatUnquoted(value) ?? throw new ArgumentException($"A value within quotes is null or a list: {_text}…");
         AppendLiteral(text.Replace(quote, quote + quote, StringComparison.Ordinal));
     }
 
@@ -80,28 +80,28 @@ public sealed class SqlStatement
         return $"{_text}{lineBreak};";
     }
 
-    private static string Literal(object? value) => value switch
+    private static string FormatLiteral(object? value) => value switch
     {
         null => "NULL",
         true => "TRUE",
         false => "FALSE",
         double or float => FormatDoubleLiteral(value),
-        decimal or sbyte or byte or short or ushort or int or uint or long or ulong or BigInteger => Plain(value)!,
+        decimal or sbyte or byte or short or ushort or int or uint or long or ulong or BigInteger => FormatUnquoted(value)!,
         byte[] bytes => $"TO_BYTES('{Convert.ToBase64String(bytes)}', 'base64')",
         IEnumerable list and not string => FormatListLiteral(list),
-        _ => $"'{Plain(value)!.Replace("'", "''", StringComparison.Ordinal)}'",
+        _ => $"'{FormatUnquoted(value)!.Replace("'", "''", StringComparison.Ordinal)}'",
     };
 
     /// <summary>SQL reads a number with an exponent as a DOUBLE, and one without as a DECIMAL.</summary>
     private static string FormatDoubleLiteral(object number)
     {
-        var text = Plain(number)!;
+        var text = FormatUnquoted(number)!;
         return text.Contains('E', StringComparison.Ordinal) ? text : $"{text}E0";
     }
 
     private static string FormatListLiteral(IEnumerable list)
     {
-        var text = string.Join(", ", list.Cast<object?>().Select(Literal));
+        var text = string.Join(", ", list.Cast<object?>().Select(FormatLiteral));
         if (text.Length == 0)
         {
             throw new ArgumentException("The list is empty, which SQL cannot express.");
@@ -112,7 +112,7 @@ public sealed class SqlStatement
 
     /// <returns>Null for null and for lists.</returns>
     /// <exception cref="ArgumentException">SQL has no such value.</exception>
-    private static string? Plain(object? value) => value switch
+    private static string? FormatUnquoted(object? value) => value switch
     {
         null => null,
         string text => text,
@@ -121,7 +121,7 @@ public sealed class SqlStatement
             throw new ArgumentException($"SQL cannot express the number {number.ToString(CultureInfo.InvariantCulture)}."),
         float number when !float.IsFinite(number) =>
             throw new ArgumentException($"SQL cannot express the number {number.ToString(CultureInfo.InvariantCulture)}."),
-        DateTimeOffset time => SqlValues.TextOf(time),
+        DateTimeOffset time => SqlValues.FormatTime(time),
         DateTime time => SqlValues.TextOf(time),
         TimeOnly time => SqlValues.TextOf(time),
         DateOnly date => date.ToString("O", CultureInfo.InvariantCulture),

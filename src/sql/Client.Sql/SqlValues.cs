@@ -12,7 +12,7 @@ internal static class SqlValues
 
     private static readonly JsonSerializerOptions Options = CreateOptions();
 
-    public static string TextOf(DateTimeOffset time) => time.UtcDateTime.ToString(TimestampFormat, CultureInfo.InvariantCulture);
+    public static string FormatTime(DateTimeOffset time) => time.UtcDateTime.ToString(TimestampFormat, CultureInfo.InvariantCulture);
 
     /// <summary>A time of unspecified kind is treated as UTC, like the server's times.</summary>
     public static string TextOf(DateTime time)
@@ -24,7 +24,7 @@ internal static class SqlValues
     public static string TextOf(TimeOnly time) => time.ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture);
 
     /// <exception cref="InvalidCastException">The value is not a <typeparamref name="T"/>. The message names the column.</exception>
-    public static T Read<T>(JsonElement value, SqlColumn column)
+    public static T ReadColumn<T>(JsonElement value, SqlColumn column)
     {
         if (value.ValueKind == JsonValueKind.Null && default(T) is not null)
         {
@@ -38,7 +38,7 @@ internal static class SqlValues
                 return (T)(object)value.GetRawText();
             }
 
-            return Read<T>(value);
+            return DeserializeValue<T>(value);
         }
         catch (Exception e) when (e is JsonException or FormatException or NotSupportedException)
         {
@@ -48,7 +48,7 @@ internal static class SqlValues
 
     /// <summary>A whole row as one object, or as its only value.</summary>
     /// <exception cref="InvalidCastException">The columns do not fit the type.</exception>
-    public static T Read<T>(IReadOnlyList<SqlColumn> columns, IReadOnlyList<JsonElement> values)
+    public static T ReadRow<T>(IReadOnlyList<SqlColumn> columns, IReadOnlyList<JsonElement> values)
     {
         var type = Options.GetTypeInfo(typeof(T));
         if (type.Kind != JsonTypeInfoKind.Object)
@@ -58,7 +58,7 @@ internal static class SqlValues
                 throw new InvalidCastException($"A row of {columns.Count} columns cannot be read as one {typeof(T).Name}.");
             }
 
-            return Read<T>(values[0], columns[0]);
+            return ReadColumn<T>(values[0], columns[0]);
         }
 
         using var json = new MemoryStream();
@@ -68,7 +68,7 @@ internal static class SqlValues
             var hasMatchingProperty = false;
             for (var i = 0; i < columns.Count; i++)
             {
-                hasMatchingProperty |= WriteProperty(writer, columns[i].Name, values[i], type);
+                hasMatchingProperty |= TryWriteProperty(writer, columns[i].Name, values[i], type);
             }
 
             writer.WriteEndObject();
@@ -99,11 +99,11 @@ internal static class SqlValues
             throw new ArgumentException($"A row is an object with a property for each column, or a dictionary, not {typeof(T).Name}.");
         }
 
-        WriteFields(writer, value, fields, SqlNames.Quoted);
+        WriteFields(writer, value, fields, SqlNames.QuoteIfNeeded);
     }
 
     /// <summary>Whether a .NET property name matches a column name: <c>WeightG</c> matches <c>WEIGHT_G</c>.</summary>
-    public static bool AreSame(string name, string other)
+    public static bool IsSameName(string name, string other)
     {
         if (name.Equals(other, StringComparison.OrdinalIgnoreCase))
         {
@@ -114,7 +114,7 @@ internal static class SqlValues
             .Equals(other.Replace("_", "", StringComparison.Ordinal), StringComparison.OrdinalIgnoreCase);
     }
 
-    private static T Read<T>(JsonElement value)
+    private static T DeserializeValue<T>(JsonElement value)
     {
         if (value.ValueKind is not (JsonValueKind.Object or JsonValueKind.Array))
         {
@@ -124,14 +124,14 @@ internal static class SqlValues
         using var json = new MemoryStream();
         using (var writer = new Utf8JsonWriter(json))
         {
-            Write(writer, value, Options.GetTypeInfo(typeof(T)));
+            WriteWithPropertyNames(writer, value, Options.GetTypeInfo(typeof(T)));
         }
 
         return JsonSerializer.Deserialize<T>(json.GetBuffer().AsSpan(0, (int)json.Length), Options)!;
     }
 
     /// <summary>Writes a value with the names that the properties of its type have.</summary>
-    private static void Write(Utf8JsonWriter writer, JsonElement value, JsonTypeInfo type)
+    private static void WriteWithPropertyNames(Utf8JsonWriter writer, JsonElement value, JsonTypeInfo type)
     {
         switch (value.ValueKind, type.Kind)
         {
@@ -139,7 +139,7 @@ internal static class SqlValues
                 writer.WriteStartObject();
                 foreach (var field in value.EnumerateObject())
                 {
-                    WriteProperty(writer, field.Name, field.Value, type);
+                    TryWriteProperty(writer, field.Name, field.Value, type);
                 }
 
                 writer.WriteEndObject();
@@ -149,7 +149,7 @@ internal static class SqlValues
                 foreach (var field in value.EnumerateObject())
                 {
                     writer.WritePropertyName(field.Name);
-                    Write(writer, field.Value, Options.GetTypeInfo(type.ElementType!));
+                    WriteWithPropertyNames(writer, field.Value, Options.GetTypeInfo(type.ElementType!));
                 }
 
                 writer.WriteEndObject();
@@ -158,7 +158,7 @@ internal static class SqlValues
                 writer.WriteStartArray();
                 foreach (var element in value.EnumerateArray())
                 {
-                    Write(writer, element, Options.GetTypeInfo(type.ElementType!));
+                    WriteWithPropertyNames(writer, element, Options.GetTypeInfo(type.ElementType!));
                 }
 
                 writer.WriteEndArray();
@@ -170,15 +170,15 @@ internal static class SqlValues
     }
 
     /// <returns>False if the type has no such property; then nothing is written.</returns>
-    private static bool WriteProperty(Utf8JsonWriter writer, string name, JsonElement value, JsonTypeInfo type)
+    private static bool TryWriteProperty(Utf8JsonWriter writer, string name, JsonElement value, JsonTypeInfo type)
     {
-        if (type.Properties.FirstOrDefault(property => AreSame(property.Name, name)) is not { } found)
+        if (type.Properties.FirstOrDefault(property => IsSameName(property.Name, name)) is not { } found)
         {
             return false;
         }
 
         writer.WritePropertyName(found.Name);
-        Write(writer, value, Options.GetTypeInfo(Nullable.GetUnderlyingType(found.PropertyType) ?? found.PropertyType));
+        WriteWithPropertyNames(writer, value, Options.GetTypeInfo(Nullable.GetUnderlyingType(found.PropertyType) ?? found.PropertyType));
         return true;
     }
 
@@ -189,7 +189,7 @@ internal static class SqlValues
         writer.WriteStartObject();
         foreach (var property in value.EnumerateObject())
         {
-            var field = fields.EnumerateArray().FirstOrDefault(field => AreSame(field.GetProperty("name").GetString()!, property.Name));
+            var field = fields.EnumerateArray().FirstOrDefault(field => IsSameName(field.GetProperty("name").GetString()!, property.Name));
             if (field.ValueKind == JsonValueKind.Undefined)
             {
                 // Send a property that matches no column unchanged. It may be a pseudocolumn such as ROWTIME;
@@ -266,7 +266,7 @@ internal static class SqlValues
         }
 
         public override void Write(Utf8JsonWriter writer, DateTimeOffset value, JsonSerializerOptions options) =>
-            writer.WriteStringValue(TextOf(value));
+            writer.WriteStringValue(FormatTime(value));
     }
 
     private sealed class LocalTimestampConverter : JsonConverter<DateTime>

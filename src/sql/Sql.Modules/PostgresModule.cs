@@ -32,7 +32,7 @@ public sealed class PostgresModule : NodeModule
         var sqlAddress = given.AddressOf(SqlModule.Port)?.Address;
         if (!given.Own.TryGetValue(Port.Setting, out var text))
         {
-            if (sqlAddress is null || !HasDefault(sqlAddress, given))
+            if (sqlAddress is null || !CanListenByDefault(sqlAddress, given))
             {
                 return null;
             }
@@ -58,7 +58,7 @@ public sealed class PostgresModule : NodeModule
     /// There is no default listener if SQL uses a custom port, as with several nodes on one machine, or if other
     /// machines reach SQL without authentication: a proxy or firewall that guards that port would not guard this one.
     /// </remarks>
-    private static bool HasDefault(HostPort sql, GivenSettings given)
+    private static bool CanListenByDefault(HostPort sql, GivenSettings given)
     {
         var isLocal = sql.Host == "localhost" || (IPAddress.TryParse(sql.Host, out var ip) && IPAddress.IsLoopback(ip));
         if (sql.Port != SqlModule.Port.DefaultPort)

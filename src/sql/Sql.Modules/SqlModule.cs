@@ -42,7 +42,7 @@ public sealed class SqlModule : NodeModule
 public sealed record SqlSettings(IReadOnlyDictionary<string, string> Values)
 {
     /// <summary>The default is a constant, so reading it does not load the server's assembly.</summary>
-    internal string CommandTopic => Values.TryGetValue("ksql.service.id", out var id) ? CommandTopicOf(id) : SqlOptions.DefaultCommandTopic;
+    internal string CommandTopic => Values.TryGetValue("ksql.service.id", out var id) ? GetCommandTopic(id) : SqlOptions.DefaultCommandTopic;
 
-    private static string CommandTopicOf(string serviceId) => new SqlOptions { ServiceId = serviceId }.CommandTopic;
+    private static string GetCommandTopic(string serviceId) => new SqlOptions { ServiceId = serviceId }.CommandTopic;
 }

@@ -13,7 +13,7 @@ namespace Milena.Sql.Modules;
 internal sealed class SqlService(NodeContext node, SqlSettings settings, SchemasService schemas) : OnDemandService(node, SqlModule.Port)
 {
     private MilenaClient? _client;
-    private Task? _ending;
+    private Task? _shutdown;
 
     public override string Name => "sql";
 
@@ -24,7 +24,7 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
     public override TimeSpan DrainTimeout => TimeSpan.FromSeconds(30);
 
     /// <summary>Short if the drain has not finished: queries have had their time, and are now waiting for a cluster that is gone.</summary>
-    public override TimeSpan StopTimeout => TimeSpan.FromSeconds(_ending is { IsCompleted: false } ? 1 : 10);
+    public override TimeSpan StopTimeout => TimeSpan.FromSeconds(_shutdown is { IsCompleted: false } ? 1 : 10);
 
     /// <summary>Null before the server is loaded, after it has stopped, and if SQL is disabled.</summary>
     public SqlServer? Server { get; private set; }
@@ -49,8 +49,8 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
 
     protected override async Task StartServerAsync(IPEndPoint listen)
     {
-        _ending = null;
-        Server = await SqlServer.BindAsync(listen, ForThisNode(ReadOptions()), Node.Logs, Node.Http.Security);
+        _shutdown = null;
+        Server = await SqlServer.BindAsync(listen, WithNodeSettings(ReadOptions()), Node.Logs, Node.Http.Security);
         _client = Node.CreateClient(Name);
         Server.Open(_client, schemas.Current(), schemas.Current);
     }
@@ -59,7 +59,7 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
     /// Stops the queries early, because they commit their offsets when they end. When all nodes stop at once, the last one would later find neither
     /// coordinators nor enough replicas.
     /// </summary>
-    protected override Task DrainServerAsync() => _ending ??= EndAsync();
+    protected override Task DrainServerAsync() => _shutdown ??= ShutDownServerAsync();
 
     protected override async Task StopServerAsync()
     {
@@ -92,7 +92,7 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
         }
     }
 
-    private SqlOptions ForThisNode(SqlOptions options) => WithWorker(options) with
+    private SqlOptions WithNodeSettings(SqlOptions options) => WithConnectWorker(options) with
     {
         NodesHandler = Node.Http.PeerHandler,
         IdentitySlot = () => Node.IdentitySlot,
@@ -111,7 +111,7 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
     });
 
     /// <summary>Chooses the Connect worker for statements about connectors.</summary>
-    private SqlOptions WithWorker(SqlOptions options)
+    private SqlOptions WithConnectWorker(SqlOptions options)
     {
         if (settings.Values.ContainsKey("ksql.connect.url"))
         {
@@ -131,7 +131,7 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
         return options;
     }
 
-    private async Task EndAsync()
+    private async Task ShutDownServerAsync()
     {
         // Clear the properties first: other services keep running for a while, and ask for the server's address.
         var server = Server;

@@ -102,23 +102,23 @@ internal sealed class PgContext(IPgSession session, IPgCatalog catalog, PgParame
 
         var name = reference.Schema is null ? reference.Name : $"{reference.Schema}.{reference.Name}";
         var isTopicName = catalog.FindSource(PgSchemas.Topics, name) is not null;
-        var hint = isTopicName ? $"; perhaps you meant {PgSchemas.Topics}.{PgNames.Quoted(name)}" : "";
+        var hint = isTopicName ? $"; perhaps you meant {PgSchemas.Topics}.{PgNames.QuoteIfNeeded(name)}" : "";
         throw SqlError.Of(SqlError.UndefinedTable, $"relation \"{name}\" does not exist{hint}");
     }
 
     /// <summary>Counts the value of a constant expression, which is kept until the statement ends.</summary>
     /// <exception cref="SqlException">The constants are too large.</exception>
-    public object? Keep(object? constant)
+    public object? TrackConstantSize(object? constant)
     {
         lock (_gate)
         {
-            return Sizes.Counted(constant, ref _keptBytes);
+            return Sizes.CountAgainstLimit(constant, ref _keptBytes);
         }
     }
 
     /// <summary>Evaluates the expression of LIMIT or OFFSET.</summary>
     /// <returns>Null for no limit, and while the statement is only described.</returns>
-    public int? Count(Expression? rows)
+    public int? EvaluateRowCount(Expression? rows)
     {
         if (rows is null)
         {

@@ -44,25 +44,25 @@ internal sealed class PgDialect(PgContext context) : IDialect
 
     public Relation? FindSystemTable(SourceReference reference) => context.Catalog.FindRelation(reference.Schema, reference.Name);
 
-    public string NameOf(string column) => PgNames.Shown(column);
+    public string NameOf(string column) => PgNames.ToDisplayName(column);
 
     public IExpressionCompiler CreateCompiler(Scope scope, FunctionCatalog functions) => new PgCompiler(scope, context, functions);
 
     public List<ResultItem> Project(IReadOnlyList<SelectItem> items, Scope scope, IReadOnlyList<ScopeColumn> all, FunctionCatalog functions) =>
-        PgProjection.Of(items, scope, all, functions);
+        PgProjection.ResolveSelectList(items, scope, all, functions);
 
     public (SqlType Type, Compiled[] Values)? Unify(Compiled left, Compiled right, string place) => _casts.Unify([left, right], place);
 
     /// <remarks>Blanks at the end of a character(n) do not count in a comparison.</remarks>
     public (Compiled, Compiled)? AsHashKeys(Compiled left, Compiled right)
     {
-        var commonType = PgCompiler.TypeOf(left, right);
+        var commonType = PgCompiler.FindCommonType(left, right);
         if (commonType is null or StructType || commonType == PgTypes.Bpchar)
         {
             return null;
         }
 
-        return (_casts.Cast(left, commonType), _casts.Cast(right, commonType));
+        return (_casts.CastTo(left, commonType), _casts.CastTo(right, commonType));
     }
 
     public SqlType RecordTypeOf(SqlType type)
@@ -84,7 +84,7 @@ internal sealed class PgDialect(PgContext context) : IDialect
         var compiler = new PgCompiler(scope, context, functions);
         if (PgAggregates.Has(call.Name))
         {
-            return PgAggregates.Of(call, compiler, context);
+            return PgAggregates.CreateAggregation(call, compiler, context);
         }
 
         if (!call.IsWithinGroup)
@@ -98,14 +98,14 @@ internal sealed class PgDialect(PgContext context) : IDialect
             compiler.Compile(argument);
         }
 
-        throw PgAggregates.NoOrderedSet(call);
+        throw PgAggregates.CreateNotOrderedSetError(call);
     }
 
     public SqlException NotGrouped(ColumnReference column, Expression within, Scope scope, FunctionCatalog functions)
     {
         if (scope.TryFind(column) is null)
         {
-            return PgCompiler.Unresolved(scope, column);
+            return PgCompiler.CreateUnresolvedColumnError(scope, column);
         }
 
         // An unknown aggregate function, such as median, looks like a scalar one whose argument is not grouped. Compiling it reports that.
@@ -122,10 +122,10 @@ internal sealed class PgDialect(PgContext context) : IDialect
     }
 
     public Relation ComputeRows(SourceReference reference, Func<Expression, Expression> resolve, FunctionCatalog functions, Run run) =>
-        ComputedRows.Of(reference, resolve, new PgCompiler(new Scope([]), context, functions), run);
+        ComputedRows.CreateRelation(reference, resolve, new PgCompiler(new Scope([]), context, functions), run);
 
     public Relation ComputeColumns(Relation rows, List<Expression> values, FunctionCatalog functions, Run run) =>
-        ComputedRows.Expand(WindowEvaluator.Add(rows, values, context, functions, run), values, context, functions, run);
+        ComputedRows.Expand(WindowEvaluator.AddWindowColumns(rows, values, context, functions, run), values, context, functions, run);
 
-    public int? Count(Expression? rows) => context.Count(rows);
+    public int? Count(Expression? rows) => context.EvaluateRowCount(rows);
 }

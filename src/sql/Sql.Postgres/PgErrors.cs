@@ -10,7 +10,7 @@ internal static class PgErrors
         error is ArithmeticException or FormatException or ArgumentException or RegexMatchTimeoutException;
 
     /// <summary>Translates an error for which <see cref="IsValueError"/> holds.</summary>
-    public static SqlException Of(Exception error) => error switch
+    public static SqlException Translate(Exception error) => error switch
     {
         DivideByZeroException => new("division by zero", error) { State = SqlError.DivisionByZero },
         RegexMatchTimeoutException => new("regular expression takes too long to match", error) { State = SqlError.InvalidRegularExpression },

@@ -18,22 +18,22 @@ internal static class BinaryValues
     private const long MicrosPerDay = 86_400_000_000;
 
     private const byte JsonbVersion = 1;
-    private const int Negative = 0x4000;
+    private const int NegativeSign = 0x4000;
     private const byte Ipv4Family = 2;
     private const byte Ipv6Family = 3;
 
     /// <summary>The decimal digits in one digit of a numeric, whose base is 10,000.</summary>
-    private const int Group = 4;
+    private const int DigitsPerGroup = 4;
 
-    private static readonly CultureInfo Plain = CultureInfo.InvariantCulture;
+    private static readonly CultureInfo Invariant = CultureInfo.InvariantCulture;
 
-    public static Action<object> WriterOf(Output output, SqlType type, PgContext context) => PgTypes.NameOf(type) switch
+    public static Action<object> CreateWriter(Output output, SqlType type, PgContext context) => PgTypes.NameOf(type) switch
     {
         "bool" => value => output.Byte(Convert.ToByte((bool)value)),
-        "int2" => value => output.Int16(Convert.ToInt16(value, Plain)),
-        "int4" => value => output.Int32(Convert.ToInt32(value, Plain)),
-        "int8" => value => output.Int64(Convert.ToInt64(value, Plain)),
-        "oid" or "xid" or ['r', 'e', 'g', ..] => value => output.Int32(unchecked((int)Convert.ToInt64(value, Plain))),
+        "int2" => value => output.Int16(Convert.ToInt16(value, Invariant)),
+        "int4" => value => output.Int32(Convert.ToInt32(value, Invariant)),
+        "int8" => value => output.Int64(Convert.ToInt64(value, Invariant)),
+        "oid" or "xid" or ['r', 'e', 'g', ..] => value => output.Int32(unchecked((int)Convert.ToInt64(value, Invariant))),
         "float4" => value => output.Int32(BitConverter.SingleToInt32Bits((float)(double)value)),
         "float8" => value => output.Int64(BitConverter.DoubleToInt64Bits((double)value)),
         "numeric" => value => WriteNumeric(output, PgText.Format(value, type, context)),
@@ -41,14 +41,14 @@ internal static class BinaryValues
         "char" => value => output.Byte((string)value is [var letter, ..] ? (byte)letter : (byte)0),
         "uuid" => value => output.Bytes(Guid.Parse((string)value).ToByteArray(bigEndian: true)),
         "inet" => value => WriteInet(output, IPAddress.Parse((string)value).GetAddressBytes()),
-        "date" => value => output.Int32(Shifted((int)value, -EpochDays)),
+        "date" => value => output.Int32(ShiftEpoch((int)value, -EpochDays)),
         "time" => value => output.Int64(PgTimes.MicrosOf(value)),
-        "timestamp" or "timestamptz" => value => output.Int64(Shifted(PgTimes.MicrosOf(value), -EpochDays * MicrosPerDay)),
+        "timestamp" or "timestamptz" => value => output.Int64(ShiftEpoch(PgTimes.MicrosOf(value), -EpochDays * MicrosPerDay)),
         "interval" => value => output.Int64(((Interval)value).Micros).Int32(((Interval)value).Days).Int32(((Interval)value).Months),
         "jsonb" => value => output.Byte(JsonbVersion).Utf8(PgText.Format(value, type, context)),
-        "int2vector" => ArrayWriterOf(output, PgTypes.Smallint, firstIndex: 0, context),
-        "oidvector" => ArrayWriterOf(output, PgTypes.Oid, firstIndex: 0, context),
-        _ when type is ArrayType array => ArrayWriterOf(output, array.Item, firstIndex: 1, context),
+        "int2vector" => CreateArrayWriter(output, PgTypes.Smallint, firstIndex: 0, context),
+        "oidvector" => CreateArrayWriter(output, PgTypes.Oid, firstIndex: 0, context),
+        _ when type is ArrayType array => CreateArrayWriter(output, array.Item, firstIndex: 1, context),
         _ => value => output.Utf8(PgText.Format(value, type, context)),
     };
 
@@ -65,12 +65,12 @@ internal static class BinaryValues
             ("oid" or "xid" or ['r', 'e', 'g', ..], 4) => (long)BinaryPrimitives.ReadUInt32BigEndian(bytes),
             ("float4", 4) => (double)BinaryPrimitives.ReadSingleBigEndian(bytes),
             ("float8", 8) => BinaryPrimitives.ReadDoubleBigEndian(bytes),
-            ("numeric", >= 8) => PgText.Parse(NumericText(new Message('\0', value)) ?? throw Invalid(type), type, context),
+            ("numeric", >= 8) => PgText.Parse(ReadNumericAsText(new Message('\0', value)) ?? throw CreateInvalidBinaryError(type), type, context),
             ("bytea", _) => bytes.ToArray(),
             ("uuid", 16) => new Guid(bytes, bigEndian: true).ToString(),
-            ("date", 4) => Shifted(BinaryPrimitives.ReadInt32BigEndian(bytes), EpochDays),
-            ("time", 8) when BinaryPrimitives.ReadInt64BigEndian(bytes) is >= 0 and <= MicrosPerDay and var micros => PgTimes.Time(micros),
-            ("timestamp" or "timestamptz", 8) => PgTimes.Timestamp(Shifted(BinaryPrimitives.ReadInt64BigEndian(bytes), EpochDays * MicrosPerDay)),
+            ("date", 4) => ShiftEpoch(BinaryPrimitives.ReadInt32BigEndian(bytes), EpochDays),
+            ("time", 8) when BinaryPrimitives.ReadInt64BigEndian(bytes) is >= 0 and <= MicrosPerDay and var micros => PgTimes.BoxTime(micros),
+            ("timestamp" or "timestamptz", 8) => PgTimes.BoxTimestamp(ShiftEpoch(BinaryPrimitives.ReadInt64BigEndian(bytes), EpochDays * MicrosPerDay)),
             ("interval", 16) => new Interval(
                 Months: BinaryPrimitives.ReadInt32BigEndian(bytes[12..]),
                 Days: BinaryPrimitives.ReadInt32BigEndian(bytes[8..]),
@@ -78,15 +78,15 @@ internal static class BinaryValues
             ("jsonb", > 0) when bytes[0] == JsonbVersion => PgText.ParseConstant(Message.Decode(bytes[1..]), type, context),
             ("text" or "varchar" or "bpchar" or "name" or "char" or "json", _) => PgText.ParseConstant(Message.Decode(bytes), type, context),
             (['_', ..], >= 12) when type is ArrayType array => ReadArray(new Message('\0', value), array, context),
-            _ => throw Invalid(type),
+            _ => throw CreateInvalidBinaryError(type),
         };
     }
 
-    private static SqlException Invalid(SqlType type) =>
+    private static SqlException CreateInvalidBinaryError(SqlType type) =>
         SqlError.Of(States.InvalidBinary, $"incorrect binary data format for type {PgTypes.Display(type)}");
 
     /// <summary>The ends of the range stand for infinity, and stay.</summary>
-    private static T Shifted<T>(T value, T offset)
+    private static T ShiftEpoch<T>(T value, T offset)
         where T : System.Numerics.IBinaryInteger<T>, System.Numerics.IMinMaxValue<T> =>
         value == T.MaxValue || value == T.MinValue ? value : checked(value + offset);
 
@@ -100,10 +100,10 @@ internal static class BinaryValues
     /// ...    items
     /// </code>
     /// </remarks>
-    private static Action<object> ArrayWriterOf(Output output, SqlType item, int firstIndex, PgContext context)
+    private static Action<object> CreateArrayWriter(Output output, SqlType item, int firstIndex, PgContext context)
     {
         var oid = PgOids.Of(item).Oid;
-        var write = WriterOf(output, item, context);
+        var write = CreateWriter(output, item, context);
         return value =>
         {
             var items = (IList)value;
@@ -124,15 +124,15 @@ internal static class BinaryValues
 
     private static List<object?> ReadArray(Message bytes, ArrayType type, PgContext context)
     {
-        var dimensions = bytes.Int32();
-        _ = bytes.Int32(); // The null flag is redundant.
-        var oid = bytes.Int32();
+        var dimensions = bytes.ReadInt32();
+        _ = bytes.ReadInt32(); // The null flag is redundant.
+        var oid = bytes.ReadInt32();
         var count = 0;
         var firstIndex = 1;
         if (dimensions != 0)
         {
-            count = bytes.Int32();
-            firstIndex = bytes.Int32();
+            count = bytes.ReadInt32();
+            firstIndex = bytes.ReadInt32();
         }
 
         if (dimensions is not (0 or 1) || firstIndex != 1)
@@ -143,12 +143,12 @@ internal static class BinaryValues
         var items = new List<object?>();
         while (items.Count < count)
         {
-            items.Add(bytes.Value() is { } item ? Read(item, type.Item, context) : null);
+            items.Add(bytes.ReadValue() is { } item ? Read(item, type.Item, context) : null);
         }
 
-        if (count < 0 || oid != PgOids.Of(type.Item).Oid || !bytes.Rest().IsEmpty)
+        if (count < 0 || oid != PgOids.Of(type.Item).Oid || !bytes.ReadRemainingBytes().IsEmpty)
         {
-            throw Invalid(type);
+            throw CreateInvalidBinaryError(type);
         }
 
         return items;
@@ -184,16 +184,16 @@ internal static class BinaryValues
         var parts = text.TrimStart('-').Split('.');
         var whole = parts[0];
         var fraction = parts.Length > 1 ? parts[1] : "";
-        var wholeGroups = (whole.Length + Group - 1) / Group;
-        var fractionGroups = (fraction.Length + Group - 1) / Group;
-        var padded = whole.PadLeft(wholeGroups * Group, '0') + fraction.PadRight(fractionGroups * Group, '0');
-        var groups = padded.Chunk(Group).Select(group => int.Parse(group, Plain)).ToArray();
+        var wholeGroups = (whole.Length + DigitsPerGroup - 1) / DigitsPerGroup;
+        var fractionGroups = (fraction.Length + DigitsPerGroup - 1) / DigitsPerGroup;
+        var padded = whole.PadLeft(wholeGroups * DigitsPerGroup, '0') + fraction.PadRight(fractionGroups * DigitsPerGroup, '0');
+        var groups = padded.Chunk(DigitsPerGroup).Select(group => int.Parse(group, Invariant)).ToArray();
 
         var withoutLeadingZeros = groups.AsSpan().TrimStart(0);
         var leadingZeros = groups.Length - withoutLeadingZeros.Length;
         var digits = withoutLeadingZeros.TrimEnd(0);
         var weight = digits.IsEmpty ? 0 : wholeGroups - 1 - leadingZeros;
-        var sign = text.StartsWith('-') && !digits.IsEmpty ? Negative : 0;
+        var sign = text.StartsWith('-') && !digits.IsEmpty ? NegativeSign : 0;
         output.Int16(digits.Length).Int16(weight).Int16(sign).Int16(fraction.Length);
         foreach (var digit in digits)
         {
@@ -202,14 +202,14 @@ internal static class BinaryValues
     }
 
     /// <returns>Null for NaN, infinity and wrong bytes.</returns>
-    private static string? NumericText(Message bytes)
+    private static string? ReadNumericAsText(Message bytes)
     {
-        var count = bytes.Count();
-        var weight = unchecked((short)bytes.Count());
-        var sign = bytes.Count();
-        var scale = bytes.Count();
-        var digits = Enumerable.Range(0, count).Select(_ => bytes.Count()).ToList();
-        if (sign is not (0 or Negative) || digits.Exists(digit => digit > 9999) || !bytes.Rest().IsEmpty)
+        var count = bytes.ReadUInt16();
+        var weight = unchecked((short)bytes.ReadUInt16());
+        var sign = bytes.ReadUInt16();
+        var scale = bytes.ReadUInt16();
+        var digits = Enumerable.Range(0, count).Select(_ => bytes.ReadUInt16()).ToList();
+        if (sign is not (0 or NegativeSign) || digits.Exists(digit => digit > 9999) || !bytes.ReadRemainingBytes().IsEmpty)
         {
             return null;
         }
@@ -219,11 +219,11 @@ internal static class BinaryValues
         for (var power = Math.Max((int)weight, 0); power >= 0 || fraction.Length < scale; power--)
         {
             var target = power >= 0 ? whole : fraction;
-            target.Append(Plain, $"{digits.ElementAtOrDefault(weight - power):0000}");
+            target.Append(Invariant, $"{digits.ElementAtOrDefault(weight - power):0000}");
         }
 
         var number = whole.ToString().TrimStart('0').PadLeft(1, '0');
-        var minus = sign == Negative ? "-" : "";
+        var minus = sign == NegativeSign ? "-" : "";
         var point = scale > 0 ? "." : "";
         return $"{minus}{number}{point}{fraction.ToString(0, scale)}";
     }

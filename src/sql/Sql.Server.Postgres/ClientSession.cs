@@ -26,10 +26,10 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
 
     private readonly Dictionary<string, Portal> _portals = [];
     private readonly Dictionary<string, Prepared> _statements = [];
-    private readonly List<InsertedRecord> _rows = [];
+    private readonly List<InsertedRecord> _pendingRows = [];
     private readonly List<(string Name, int Rows, SessionSettings Settings)> _savepoints = [];
     private SessionSettings _settings;
-    private SessionSettings _committed;
+    private SessionSettings _committedSettings;
     private long _rowBytes;
     private long _statementBytes;
 
@@ -43,7 +43,7 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         Memory = new MemoryAccount(memory, "The transaction");
         Database = startup.GetValueOrDefault("database") is { Length: > 0 } database ? database : user;
         _settings = SessionSettings.Of(user, startup);
-        _committed = _settings;
+        _committedSettings = _settings;
         Zone = PgZones.Find(_settings[SessionSettings.TimeZone]!);
         Styles = _settings.Styles;
     }
@@ -123,12 +123,12 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     public void Change(string name, string? value, bool isLocal)
     {
         var changed = _settings.With(name, value, isLocal);
-        QueryOptions.CheckGiven(changed.OfQueries, Node.Engine.Settings);
+        QueryOptions.CheckDenyList(changed.OfQueries, Node.Engine.Settings);
         Settings = changed;
     }
 
     /// <summary>Called when a client sends the first message after ReadyForQuery.</summary>
-    public void Wake()
+    public void BeginImplicitTransaction()
     {
         if (!IsInBlock)
         {
@@ -136,10 +136,10 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         }
     }
 
-    public Prepared StatementOf(string name) =>
+    public Prepared GetPreparedStatement(string name) =>
         _statements.GetValueOrDefault(name) ?? throw SqlError.Of(States.UnknownStatement, $"prepared statement \"{name}\" does not exist");
 
-    public void Add(string name, Prepared statement)
+    public void AddPreparedStatement(string name, Prepared statement)
     {
         if (_statements.Count >= MaxStatements || _statementBytes + statement.Length > MaxBytes)
         {
@@ -171,15 +171,15 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         }
     }
 
-    public Portal PortalOf(string name) =>
+    public Portal GetPortal(string name) =>
         _portals.GetValueOrDefault(name) ?? throw SqlError.Of(States.UnknownCursor, $"cursor \"{name}\" does not exist");
 
     /// <summary>Opens a portal. One without a name replaces the previous one.</summary>
-    public async Task<Portal> AddAsync(string name, Func<Task<Portal>> open)
+    public async Task<Portal> AddPortalAsync(string name, Func<Task<Portal>> open)
     {
         if (name.Length == 0)
         {
-            await CloseAsync(name);
+            await ClosePortalAsync(name);
         }
 
         if (_portals.ContainsKey(name))
@@ -192,13 +192,13 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
             throw SqlError.Of(SqlError.ProgramLimitExceeded, $"a session may have {MaxPortals} open cursors");
         }
 
-        var portal = await OpenAsync(name, open);
+        var portal = await OpenPortalAsync(name, open);
         _portals[name] = portal;
         return portal;
     }
 
     /// <param name="name">Null for all.</param>
-    public async Task CloseAsync(string? name)
+    public async Task ClosePortalAsync(string? name)
     {
         var names = name is null ? _portals.Keys.ToList() : [name];
         foreach (var portalName in names)
@@ -222,21 +222,21 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     /// <summary>Keeps a row until the transaction commits.</summary>
     public void Insert(InsertedRecord row)
     {
-        RecordSize.Check("row", SizeOf(row) - RowOverhead);
-        if (_rowBytes + SizeOf(row) > MaxBytes)
+        RecordSize.Check("row", GetRowSize(row) - RowOverhead);
+        if (_rowBytes + GetRowSize(row) > MaxBytes)
         {
             throw SqlError.Of(SqlError.ProgramLimitExceeded, $"a transaction may insert {MaxBytes >> 20} MiB. Commit more often.");
         }
 
-        Memory.Add(SizeOf(row));
-        _rowBytes += SizeOf(row);
-        _rows.Add(row);
+        Memory.Add(GetRowSize(row));
+        _rowBytes += GetRowSize(row);
+        _pendingRows.Add(row);
     }
 
     /// <summary>Whether a query names the topic of a row that is held back, or a stream or table of that topic.</summary>
     public bool HasRowsFor(Select select)
     {
-        var topics = _rows.Select(row => row.Topic).ToHashSet();
+        var topics = _pendingRows.Select(row => row.Topic).ToHashSet();
         if (topics.Count == 0)
         {
             return false;
@@ -244,7 +244,7 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
 
         var sourceNames = Node.Engine.Catalog.Sources.Values
             .Where(source => topics.Contains(source.Topic))
-            .SelectMany(source => new[] { source.Name, PgNames.Shown(source.Name) });
+            .SelectMany(source => new[] { source.Name, PgNames.ToDisplayName(source.Name) });
         var queriedNames = select.Relations.Select(relation => relation.Name);
         return sourceNames.Concat(topics).Intersect(queriedNames).Any();
     }
@@ -254,24 +254,24 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     {
         try
         {
-            foreach (var topic in _rows.Select(row => row.Topic).Distinct())
+            foreach (var topic in _pendingRows.Select(row => row.Topic).Distinct())
             {
                 Rights.Reauthorize(Security.Operation.Write, topic);
             }
 
-            foreach (var batch in _rows.Chunk(MaxConcurrentInserts))
+            foreach (var batch in _pendingRows.Chunk(MaxConcurrentInserts))
             {
                 await Task.WhenAll(batch.Select(row => Node.InsertAsync(row, closing)));
             }
         }
         finally
         {
-            Forget(keepCount: 0);
+            DiscardPendingRows(keepCount: 0);
         }
     }
 
     /// <summary>Ends the transaction. If its rows cannot be written, it is rolled back.</summary>
-    public async Task FinishAsync(bool commits, CancellationToken closing)
+    public async Task EndTransactionAsync(bool commits, CancellationToken closing)
     {
         var isCommitted = false;
         try
@@ -284,44 +284,44 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         }
         finally
         {
-            Forget(keepCount: 0);
+            DiscardPendingRows(keepCount: 0);
             _savepoints.Clear();
             IsInBlock = false;
             HasFailed = false;
             TransactionStart = DateTimeOffset.UtcNow;
-            var survivingSettings = isCommitted ? _settings : _committed;
-            _committed = survivingSettings.AfterTransaction();
-            Settings = _committed;
+            var survivingSettings = isCommitted ? _settings : _committedSettings;
+            _committedSettings = survivingSettings.AfterTransaction();
+            Settings = _committedSettings;
             foreach (var (name, portal) in _portals.ToList())
             {
                 // A cursor WITH HOLD stays open once the transaction that declared it has committed.
                 portal.IsCommitted |= isCommitted && portal.IsHeld;
                 if (!portal.IsCommitted)
                 {
-                    await CloseAsync(name);
+                    await ClosePortalAsync(name);
                 }
             }
         }
     }
 
     /// <summary>Ends the transaction, and begins another with the same modes.</summary>
-    public async Task ChainAsync(bool commits, CancellationToken closing)
+    public async Task ChainTransactionAsync(bool commits, CancellationToken closing)
     {
         var previousSettings = _settings;
-        await FinishAsync(commits, closing);
+        await EndTransactionAsync(commits, closing);
         IsInBlock = true;
         Change(SessionSettings.ReadOnly, previousSettings[SessionSettings.ReadOnly], isLocal: true);
         Change(SessionSettings.Isolation, previousSettings[SessionSettings.Isolation], isLocal: true);
     }
 
     /// <summary>Called after an error.</summary>
-    public Task FailAsync()
+    public Task FailTransactionAsync()
     {
         HasFailed = IsInBlock;
-        return IsInBlock ? Task.CompletedTask : FinishAsync(commits: false, CancellationToken.None);
+        return IsInBlock ? Task.CompletedTask : EndTransactionAsync(commits: false, CancellationToken.None);
     }
 
-    public void Save(string name)
+    public void CreateSavepoint(string name)
     {
         if (_savepoints.Count >= MaxSavepoints || name.Length > MaxSavepointName)
         {
@@ -329,11 +329,11 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
                 SqlError.ProgramLimitExceeded, $"a transaction may have {MaxSavepoints} savepoints, with names of {MaxSavepointName} characters");
         }
 
-        _savepoints.Add((name, _rows.Count, _settings));
+        _savepoints.Add((name, _pendingRows.Count, _settings));
     }
 
     /// <summary>Drops the savepoints after this one. With a rollback, this one stays.</summary>
-    public void Leave(string savepoint, bool rollsBack)
+    public void ReleaseOrRollBackSavepoint(string savepoint, bool rollsBack)
     {
         var index = _savepoints.FindLastIndex(entry => entry.Name == savepoint);
         if (index < 0)
@@ -343,7 +343,7 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
 
         if (rollsBack)
         {
-            Forget(_savepoints[index].Rows);
+            DiscardPendingRows(_savepoints[index].Rows);
             Settings = _savepoints[index].Settings;
             HasFailed = false;
         }
@@ -357,11 +357,11 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         Memory.Dispose();
         Deallocate(null);
         Deallocate("");
-        await CloseAsync(null);
+        await ClosePortalAsync(null);
     }
 
     /// <summary>A portal keeps the syntax tree and the parameters of the message that opens it.</summary>
-    private static async Task<Portal> OpenAsync(string name, Func<Task<Portal>> open)
+    private static async Task<Portal> OpenPortalAsync(string name, Func<Task<Portal>> open)
     {
         // A session can have many named portals, so the free bytes of their plans count too.
         StatementBudget.Step(name.Length > 0 ? StatementBudget.FreeBytes : 0);
@@ -379,14 +379,14 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         }
     }
 
-    private static long SizeOf(InsertedRecord row) => (long)(row.Key?.Length ?? 0) + (row.Value?.Length ?? 0) + RowOverhead;
+    private static long GetRowSize(InsertedRecord row) => (long)(row.Key?.Length ?? 0) + (row.Value?.Length ?? 0) + RowOverhead;
 
-    private void Forget(int keepCount)
+    private void DiscardPendingRows(int keepCount)
     {
-        var bytes = _rows.Skip(keepCount).Sum(SizeOf);
+        var bytes = _pendingRows.Skip(keepCount).Sum(GetRowSize);
         Memory.Add(-bytes);
         _rowBytes -= bytes;
-        _rows.RemoveRange(keepCount, _rows.Count - keepCount);
-        _rows.TrimExcess();
+        _pendingRows.RemoveRange(keepCount, _pendingRows.Count - keepCount);
+        _pendingRows.TrimExcess();
     }
 }

@@ -33,7 +33,7 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
     private volatile Conversation? _conversation;
     private volatile bool _hasExpired;
 
-    private static FatalException Lapse => new(States.InvalidAuthorization, "terminating connection because its credentials are no longer accepted");
+    private static FatalException CredentialsExpiredError => new(States.InvalidAuthorization, "terminating connection because its credentials are no longer accepted");
 
     public void Cancel(int secret)
     {
@@ -70,7 +70,7 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
     }
 
     /// <summary>An <c>inet</c> has no zone, which follows the percent sign of an IPv6 address.</summary>
-    private static EndpointInfo? InfoOf(EndPoint? endpoint) =>
+    private static EndpointInfo? DescribeEndpoint(EndPoint? endpoint) =>
         endpoint is IPEndPoint ipEndpoint ? new EndpointInfo(HttpAccess.HostOf(ipEndpoint.Address).Split('%')[0], ipEndpoint.Port) : null;
 
     private FatalException ToFatalError(Exception error, bool isStopping) => error switch
@@ -78,7 +78,7 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
         FatalException fatal => fatal,
         SqlException sqlError => new FatalException(States.Of(sqlError)!, error.Message),
         ApiException => new FatalException(States.CannotConnectNow, "the database system is starting up"),
-        _ when _hasExpired => Lapse,
+        _ when _hasExpired => CredentialsExpiredError,
         _ when isStopping => new FatalException(States.Shutdown, "the node is stopping"),
         _ => new FatalException(States.Shutdown, "the connection is closed"),
     };
@@ -88,7 +88,7 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
         var host = HttpAccess.HostOf((socket.RemoteEndPoint as IPEndPoint)?.Address);
         var token = closing.Token;
         closing.CancelAfter(LoginTimeout);
-        if (await StartAsync(host, token) is not { } startup)
+        if (await NegotiateStartupAsync(host, token) is not { } startup)
         {
             return;
         }
@@ -102,7 +102,7 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
         Login? login = null;
         if (listener.Logins is { } logins)
         {
-            login = await Login.QueryAsync(logins, user, certificate, host, _stream, _output!, token);
+            login = await Login.AuthenticateAsync(logins, user, certificate, host, _stream, _output!, token);
         }
 
         closing.CancelAfter(Timeout.InfiniteTimeSpan);
@@ -111,8 +111,8 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
         var rights = new UserPermissions(caller);
         await using var session = new ClientSession(node, rights, id, login?.Caller.Principal.Name ?? user, startup, node.Options.Memory)
         {
-            ClientEndpoint = InfoOf(socket.RemoteEndPoint),
-            ServerEndpoint = InfoOf(socket.LocalEndPoint),
+            ClientEndpoint = DescribeEndpoint(socket.RemoteEndPoint),
+            ServerEndpoint = DescribeEndpoint(socket.LocalEndPoint),
         };
 
         // AuthenticationOk, and the BackendKeyData with which the client can cancel a statement.
@@ -120,7 +120,7 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
         _output.Begin('K').Int32(id).Int32(_secret).End();
 
         var pipe = new Pipe(new PipeOptions(useSynchronizationContext: false));
-        _conversation = new Conversation(session, listener.SamplerOf(node), _output, CheckLoginAsync, listener.Log);
+        _conversation = new Conversation(session, listener.GetOrCreateSampler(node), _output, CheckLoginAsync, listener.Log);
         Task[] backgroundTasks = [ReceiveAsync(pipe.Writer, closing), WatchLoginAsync(login, closing)];
         try
         {
@@ -137,7 +137,7 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
         {
             if (login is not null && !await login.HoldsAsync(token))
             {
-                throw Lapse;
+                throw CredentialsExpiredError;
             }
         }
     }
@@ -145,26 +145,26 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
     /// <summary>Serves the requests for encryption, and reads the startup message.</summary>
     /// <remarks>Nothing is read ahead, so that no byte from before the TLS handshake counts as encrypted.</remarks>
     /// <returns>Its parameters; null for a request to cancel.</returns>
-    private async Task<Dictionary<string, string>?> StartAsync(string host, CancellationToken cancellation)
+    private async Task<Dictionary<string, string>?> NegotiateStartupAsync(string host, CancellationToken cancellation)
     {
         var encryptionRequests = new HashSet<int>();
         while (true)
         {
             _output = new Output(_stream, cancellation);
             var message = await Message.ReadAsync(_stream, MaxStartupBytes, cancellation, hasType: false);
-            var code = message.Int32();
+            var code = message.ReadInt32();
             if (code == CancelRequest)
             {
                 // Most clients send it without TLS, even if their connection has TLS.
-                var processId = message.Int32();
-                var secret = message.Int32();
+                var processId = message.ReadInt32();
+                var secret = message.ReadInt32();
                 listener.Cancel(processId, secret);
                 return null;
             }
 
             if (code is not (TlsRequest or GssRequest) || encryptionRequests.Contains(code))
             {
-                return ParametersOf(message, code);
+                return ReadStartupParameters(message, code);
             }
 
             encryptionRequests.Add(code);
@@ -181,7 +181,7 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
         }
     }
 
-    private Dictionary<string, string> ParametersOf(Message startup, int version)
+    private Dictionary<string, string> ReadStartupParameters(Message startup, int version)
     {
         var major = version >>> 16;
         var minor = version & 0xFFFF;
@@ -202,9 +202,9 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
         }
 
         var parameters = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
-        while (startup.Text() is { Length: > 0 } name)
+        while (startup.ReadString() is { Length: > 0 } name)
         {
-            parameters[name] = startup.Text();
+            parameters[name] = startup.ReadString();
         }
 
         var extensions = parameters.Keys.Where(name => name.StartsWith("_pq_.", StringComparison.Ordinal)).ToList();

@@ -15,17 +15,17 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
     private const int UnknownOid = 705;
 
     private readonly StatementPlanner _planner = new(session, sampler);
-    private readonly Dictionary<string, string?> _reported = [];
+    private readonly Dictionary<string, string?> _reportedSettings = [];
     private readonly Lock _gate = new();
     private CancellationTokenSource? _running;
     private bool _isCanceled;
 
     /// <summary>After an error in the extended protocol, all messages up to Sync are skipped.</summary>
-    private bool _skips;
+    private bool _isSkippingToSync;
     private bool _isIdle;
 
     /// <summary>Where the current statement begins in the client's text; null if the message has no text, so that errors get no position.</summary>
-    private int? _offset;
+    private int? _statementOffset;
 
     /// <summary>Cancels the statement that runs, if any. Called from another connection.</summary>
     public void Cancel()
@@ -41,7 +41,7 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
     /// <exception cref="FatalException">The client has broken the protocol, or its login is no longer accepted.</exception>
     public async Task RunAsync(Stream input, CancellationToken closing)
     {
-        await ReadyAsync();
+        await SendReadyForQueryAsync();
         while (true)
         {
             using var budget = StatementBudget.Begin(session.Node.Options.Memory, session.Memory, closing);
@@ -61,15 +61,15 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
                 }
 
                 await checkLogin();
-                session.Wake();
+                session.BeginImplicitTransaction();
             }
 
             if (message.Type == Frontend.Sync)
             {
-                _skips = false;
+                _isSkippingToSync = false;
             }
 
-            if (_skips)
+            if (_isSkippingToSync)
             {
                 continue;
             }
@@ -77,37 +77,37 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
             var endsQueryCycle = message.Type is Frontend.Query or Frontend.Sync or Frontend.FunctionCall;
             try
             {
-                _offset = null;
-                await RespondAsync(message, closing);
+                _statementOffset = null;
+                await HandleMessageAsync(message, closing);
             }
             catch (Exception e) when (e is not FatalException && output.IsIntact && !closing.IsCancellationRequested)
             {
-                Report(e);
-                _skips = !endsQueryCycle;
-                await session.FailAsync();
+                SendErrorResponse(e);
+                _isSkippingToSync = !endsQueryCycle;
+                await session.FailTransactionAsync();
             }
 
             if (endsQueryCycle)
             {
-                await ReadyAsync();
+                await SendReadyForQueryAsync();
             }
-            else if (message.Type == Frontend.Flush || _skips || output.IsFull)
+            else if (message.Type == Frontend.Flush || _isSkippingToSync || output.IsFull)
             {
                 await output.FlushAsync();
             }
         }
     }
 
-    private Task RespondAsync(Message message, CancellationToken closing) => message.Type switch
+    private Task HandleMessageAsync(Message message, CancellationToken closing) => message.Type switch
     {
         not (Frontend.CopyData or Frontend.CopyFail) when message.Rejection is { } rejection => throw rejection,
-        Frontend.Query => QueryAsync(message.Text(), closing),
-        Frontend.Parse => CancelableAsync(token => ParseAsync(message, token), closing),
-        Frontend.Bind => CancelableAsync(token => BindAsync(message, token), closing),
-        Frontend.Describe => DescribeAsync(message),
-        Frontend.Execute => CancelableAsync(token => ExecuteAsync(session.PortalOf(message.Text()), message.Int32(), token, closing), closing),
-        Frontend.Close => CloseAsync(message),
-        Frontend.Sync => session.IsInBlock ? Task.CompletedTask : session.FinishAsync(commits: true, closing),
+        Frontend.Query => HandleSimpleQueryAsync(message.ReadString(), closing),
+        Frontend.Parse => RunCancelableAsync(token => HandleParseAsync(message, token), closing),
+        Frontend.Bind => RunCancelableAsync(token => HandleBindAsync(message, token), closing),
+        Frontend.Describe => HandleDescribeAsync(message),
+        Frontend.Execute => RunCancelableAsync(token => HandleExecuteAsync(session.GetPortal(message.ReadString()), message.ReadInt32(), token, closing), closing),
+        Frontend.Close => HandleCloseAsync(message),
+        Frontend.Sync => session.IsInBlock ? Task.CompletedTask : session.EndTransactionAsync(commits: true, closing),
         Frontend.FunctionCall => throw SqlError.Of(SqlError.FeatureNotSupported, "function calls of the fast path are not supported"),
         Frontend.Flush => Task.CompletedTask,
         // A client may still send these for a COPY FROM that was refused.
@@ -115,30 +115,30 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
         _ => throw new FatalException(States.ProtocolViolation, $"invalid frontend message type {(int)message.Type}"),
     };
 
-    private async Task QueryAsync(string text, CancellationToken closing)
+    private async Task HandleSimpleQueryAsync(string text, CancellationToken closing)
     {
         session.Deallocate("");
         List<(PgStatement Statement, int Offset)> statements = [];
-        await CancelableAsync(
+        await RunCancelableAsync(
             _ =>
             {
-                statements = Read(text);
+                statements = ParseStatements(text);
                 return Task.CompletedTask;
             },
             closing);
         foreach (var (index, (statement, offset)) in statements.Index())
         {
-            _offset = offset;
+            _statementOffset = offset;
             var execution = new Execution(session, _planner, output, closing) { IsInScript = statements.Count > 1 };
             var isLast = index == statements.Count - 1;
-            await CancelableAsync(token => RunSimpleStatementAsync(statement, execution, isLast, token, closing), closing);
+            await RunCancelableAsync(token => RunSimpleStatementAsync(statement, execution, isLast, token, closing), closing);
         }
     }
 
     private async Task RunSimpleStatementAsync(
         PgStatement statement, Execution execution, bool isLast, CancellationToken cancellation, CancellationToken closing)
     {
-        var portal = await session.AddAsync("", () => _planner.BindAsync(statement, Arguments.None, formats: null, cancellation));
+        var portal = await session.AddPortalAsync("", () => _planner.BindAsync(statement, Arguments.None, formats: null, cancellation));
         if (portal.Rows is { } rows)
         {
             RowMessages.Describe(output, rows.Columns, portal.Formats);
@@ -149,22 +149,22 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
         // The last statement is complete only when the rows of all are written.
         if (isLast && !session.IsInBlock)
         {
-            await session.FinishAsync(commits: true, closing);
+            await session.EndTransactionAsync(commits: true, closing);
         }
 
-        Complete(tag);
+        SendCompletion(tag);
     }
 
     /// <returns>At least one statement, each with its place in the text.</returns>
-    private List<(PgStatement Statement, int Offset)> Read(string text)
+    private List<(PgStatement Statement, int Offset)> ParseStatements(string text)
     {
         var statements = new List<(PgStatement, int)>();
         var end = 0;
-        _offset = 0;
+        _statementOffset = 0;
         foreach (var sql in PgParser.Split(text))
         {
             var start = Math.Max(end, text.IndexOf(sql, end, StringComparison.Ordinal));
-            _offset = start;
+            _statementOffset = start;
             end = start + sql.Length;
             // Log only queries, because other statements may hold records or passwords.
             if (sql.StartsWith("SELECT", StringComparison.OrdinalIgnoreCase) || sql.StartsWith("WITH", StringComparison.OrdinalIgnoreCase))
@@ -178,22 +178,22 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
         return statements.Count > 0 ? statements : [(new PgStatement.Empty(), 0)];
     }
 
-    private async Task ParseAsync(Message message, CancellationToken cancellation)
+    private async Task HandleParseAsync(Message message, CancellationToken cancellation)
     {
-        var name = message.Text();
-        var text = message.Text();
-        var types = message.List(message.Int32).Select(ResolveParameterType).ToList();
+        var name = message.ReadString();
+        var text = message.ReadString();
+        var types = message.ReadList(message.ReadInt32).Select(ResolveParameterType).ToList();
         if (name.Length == 0)
         {
             session.Deallocate(name);
         }
 
-        if (Read(text) is not [var (statement, _)])
+        if (ParseStatements(text) is not [var (statement, _)])
         {
             throw SqlError.Of(SqlError.SyntaxError, "a prepared statement holds one statement; prepare each by itself");
         }
 
-        session.Add(name, await _planner.PrepareAsync(statement, types, name.Length + text.Length, cancellation));
+        session.AddPreparedStatement(name, await _planner.PrepareAsync(statement, types, name.Length + text.Length, cancellation));
         output.Send(Backend.ParseComplete);
     }
 
@@ -208,13 +208,13 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
         return PgOids.TypeOf(oid) ?? throw SqlError.Of(SqlError.UndefinedObject, $"type with OID {(uint)oid} is not supported");
     }
 
-    private async Task BindAsync(Message message, CancellationToken cancellation)
+    private async Task HandleBindAsync(Message message, CancellationToken cancellation)
     {
-        var name = message.Text();
-        var prepared = session.StatementOf(message.Text());
-        var parameterFormats = message.List(message.Count);
-        var encodedValues = message.List(message.Value);
-        var resultFormats = message.List(message.Count);
+        var name = message.ReadString();
+        var prepared = session.GetPreparedStatement(message.ReadString());
+        var parameterFormats = message.ReadList(message.ReadUInt16);
+        var encodedValues = message.ReadList(message.ReadValue);
+        var resultFormats = message.ReadList(message.ReadUInt16);
         if (encodedValues.Length != prepared.Types.Count)
         {
             throw SqlError.Of(
@@ -227,13 +227,13 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
         }
 
         StatementBudget.Step(encodedValues.Zip(prepared.Types, EstimateDecodedSize).Sum());
-        var context = _planner.ContextOf(parameters: null, cancellation);
+        var context = _planner.CreateContext(parameters: null, cancellation);
         var values = encodedValues.Select(DecodeParameter).ToList();
-        var portal = await session.AddAsync(
+        var portal = await session.AddPortalAsync(
             name, () => _planner.BindAsync(prepared.Statement, new Arguments(prepared.Types, values), resultFormats, cancellation));
         if (FindResultMismatch(prepared, portal, resultFormats) is { } error)
         {
-            await session.CloseAsync(name);
+            await session.ClosePortalAsync(name);
             throw error;
         }
 
@@ -296,11 +296,11 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
         return hasValidCount && formats.All(format => format <= 1);
     }
 
-    private Task DescribeAsync(Message message)
+    private Task HandleDescribeAsync(Message message)
     {
-        if (IsOfStatement(message))
+        if (ReadTargetIsStatement(message))
         {
-            var prepared = session.StatementOf(message.Text());
+            var prepared = session.GetPreparedStatement(message.ReadString());
             output.Begin(Backend.ParameterDescription).Int16(prepared.Types.Count);
             foreach (var type in prepared.Types)
             {
@@ -312,31 +312,31 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
         }
         else
         {
-            var portal = session.PortalOf(message.Text());
+            var portal = session.GetPortal(message.ReadString());
             RowMessages.Describe(output, portal.Rows?.Columns, portal.Formats);
         }
 
         return Task.CompletedTask;
     }
 
-    private async Task ExecuteAsync(Portal portal, int maxRows, CancellationToken cancellation, CancellationToken closing) =>
-        Complete(await new Execution(session, _planner, output, closing).RunAsync(portal, maxRows, cancellation));
+    private async Task HandleExecuteAsync(Portal portal, int maxRows, CancellationToken cancellation, CancellationToken closing) =>
+        SendCompletion(await new Execution(session, _planner, output, closing).RunAsync(portal, maxRows, cancellation));
 
-    private async Task CloseAsync(Message message)
+    private async Task HandleCloseAsync(Message message)
     {
-        if (IsOfStatement(message))
+        if (ReadTargetIsStatement(message))
         {
-            session.Deallocate(message.Text());
+            session.Deallocate(message.ReadString());
         }
         else
         {
-            await session.CloseAsync(message.Text());
+            await session.ClosePortalAsync(message.ReadString());
         }
 
         output.Send(Backend.CloseComplete);
     }
 
-    private static bool IsOfStatement(Message message) => message.Letter() switch
+    private static bool ReadTargetIsStatement(Message message) => message.ReadChar() switch
     {
         'S' => true,
         'P' => false,
@@ -344,7 +344,7 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
     };
 
     /// <param name="tag">As <see cref="Execution.RunAsync"/> returns it.</param>
-    private void Complete(string? tag)
+    private void SendCompletion(string? tag)
     {
         switch (tag)
         {
@@ -361,10 +361,10 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
     }
 
     /// <summary>Runs work that is canceled by a CancelRequest or by <c>statement_timeout</c>.</summary>
-    private async Task CancelableAsync(Func<CancellationToken, Task> work, CancellationToken closing)
+    private async Task RunCancelableAsync(Func<CancellationToken, Task> work, CancellationToken closing)
     {
         using var running = CancellationTokenSource.CreateLinkedTokenSource(closing);
-        if (SessionSettings.DurationOf("", session.Setting(SessionSettings.StatementTimeout)!) is { Ticks: > 0 } timeout)
+        if (SessionSettings.ParseDuration("", session.Setting(SessionSettings.StatementTimeout)!) is { Ticks: > 0 } timeout)
         {
             running.CancelAfter(timeout);
         }
@@ -402,7 +402,7 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
         }
     }
 
-    private void Report(Exception error)
+    private void SendErrorResponse(Exception error)
     {
         if (States.Of(error) is not { } state)
         {
@@ -411,10 +411,10 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
             return;
         }
 
-        var message = Api.SqlRoutes.ErrorOf(error)?.Message ?? error.Message;
+        var message = Api.SqlRoutes.ToApiError(error)?.Message ?? error.Message;
         PostgresListener.Note(log, session.ProcessId, $"error {state}");
         int? position = null;
-        if (error is SqlException { Position: { } positionInStatement } && _offset is { } offset)
+        if (error is SqlException { Position: { } positionInStatement } && _statementOffset is { } offset)
         {
             position = offset + positionInStatement;
         }
@@ -422,14 +422,14 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
         output.Report("ERROR", state, message, position: position);
     }
 
-    private ValueTask ReadyAsync()
+    private ValueTask SendReadyForQueryAsync()
     {
         foreach (var name in SessionSettings.Reported)
         {
             var value = session.Setting(name);
-            if (_reported.GetValueOrDefault(name) != value)
+            if (_reportedSettings.GetValueOrDefault(name) != value)
             {
-                _reported[name] = value;
+                _reportedSettings[name] = value;
                 output.Begin(Backend.ParameterStatus).Text(name).Text(value!).End();
             }
         }

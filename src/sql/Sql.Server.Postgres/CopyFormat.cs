@@ -16,8 +16,8 @@ internal sealed class CopyFormat
     private readonly char _delimiter;
     private readonly char _quote;
     private readonly char _escape;
-    private readonly string _null;
-    private readonly IReadOnlyList<string> _quoted;
+    private readonly string _nullText;
+    private readonly IReadOnlyList<string> _forceQuotedColumns;
 
     /// <param name="options">By their names in lower case. Only force_quote has several values: names of columns, or <c>*</c>.</param>
     /// <exception cref="SqlException">An option is unknown, or does not fit the others.</exception>
@@ -43,13 +43,13 @@ internal sealed class CopyFormat
 
         _isBinary = format == "binary";
         _isCsv = format == "csv";
-        _hasHeader = FindOption("header") is { } header && SessionSettings.FlagOf("header", header);
+        _hasHeader = FindOption("header") is { } header && SessionSettings.ParseFlag("header", header);
         _delimiter = GetCharacterOption("delimiter", _isCsv ? ',' : '\t');
         _quote = GetCharacterOption("quote", '"');
         _escape = GetCharacterOption("escape", _quote);
         var defaultNullText = _isCsv ? "" : "\\N";
-        _null = FindOption("null") ?? defaultNullText;
-        _quoted = options.GetValueOrDefault("force_quote") ?? [];
+        _nullText = FindOption("null") ?? defaultNullText;
+        _forceQuotedColumns = options.GetValueOrDefault("force_quote") ?? [];
         if (HasAmbiguousSeparators())
         {
             throw SqlError.Of(SqlError.InvalidParameterValue, "the delimiter, the quote and the null string of COPY do not fit each other");
@@ -70,7 +70,7 @@ internal sealed class CopyFormat
     public (Action<object?[]> Write, Action End) Begin(Output output, Cursor rows)
     {
         var columns = rows.Columns;
-        if (_quoted.FirstOrDefault(name => name != "*" && !columns.Any(column => column.Name == name)) is { } unknown)
+        if (_forceQuotedColumns.FirstOrDefault(name => name != "*" && !columns.Any(column => column.Name == name)) is { } unknown)
         {
             throw SqlError.Of(SqlError.UndefinedColumn, $"column \"{unknown}\" does not exist");
         }
@@ -94,7 +94,7 @@ internal sealed class CopyFormat
             WriteLine(index => (columns[index].Name, false));
         }
 
-        var isQuoted = columns.Select(column => _quoted.Contains("*") || _quoted.Contains(column.Name)).ToArray();
+        var isQuoted = columns.Select(column => _forceQuotedColumns.Contains("*") || _forceQuotedColumns.Contains(column.Name)).ToArray();
         return (WriteRow, () => output.Send('c'));
 
         void WriteRow(object?[] row) => WriteLine(index =>
@@ -116,7 +116,7 @@ internal sealed class CopyFormat
 
                 if (text is null)
                 {
-                    line.Append(_null);
+                    line.Append(_nullText);
                 }
                 else if (_isCsv)
                 {
@@ -136,7 +136,7 @@ internal sealed class CopyFormat
     private static (Action<object?[]> Write, Action End) BeginBinary(Output output, Cursor rows)
     {
         var isFirst = true;
-        return (RowMessages.Rows(output, rows, [1], BeginData), End);
+        return (RowMessages.CreateRowWriter(output, rows, [1], BeginData), End);
 
         void BeginData()
         {
@@ -160,14 +160,14 @@ internal sealed class CopyFormat
     /// <summary>Whether a reader could not tell values from the delimiters, quotes and nulls around them.</summary>
     private bool HasAmbiguousSeparators()
     {
-        if (_null.AsSpan().ContainsAny(_delimiter, '\r', '\n'))
+        if (_nullText.AsSpan().ContainsAny(_delimiter, '\r', '\n'))
         {
             return true;
         }
 
         if (_isCsv)
         {
-            return _delimiter == _quote || _null.Contains(_quote);
+            return _delimiter == _quote || _nullText.Contains(_quote);
         }
 
         return _delimiter is '\\' or '.' or (>= 'a' and <= 'z') or (>= '0' and <= '9');
@@ -219,6 +219,6 @@ internal sealed class CopyFormat
     {
         // A line with only \. would mean the end of the data.
         var looksLikeEndMarker = columnCount <= 1 && text == "\\.";
-        return text == _null || looksLikeEndMarker || text.AsSpan().ContainsAny([_delimiter, _quote, '\r', '\n']);
+        return text == _nullText || looksLikeEndMarker || text.AsSpan().ContainsAny([_delimiter, _quote, '\r', '\n']);
     }
 }

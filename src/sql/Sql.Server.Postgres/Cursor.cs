@@ -18,7 +18,7 @@ internal sealed class Cursor(IReadOnlyList<ResultColumn> columns, IAsyncEnumerab
     /// The pending move to the next row. It is kept after the last row and after a failure, so that a failed cursor
     /// does not look complete.
     /// </summary>
-    private Task<bool>? _next;
+    private Task<bool>? _moveNext;
     private bool _isClosed;
     private long _warnedTotal;
 
@@ -62,8 +62,8 @@ internal sealed class Cursor(IReadOnlyList<ResultColumn> columns, IAsyncEnumerab
             throw SqlError.Of(States.UnknownCursor, "the cursor is closed");
         }
 
-        _next ??= _rows.MoveNextAsync().AsTask();
-        return _next;
+        _moveNext ??= _rows.MoveNextAsync().AsTask();
+        return _moveNext;
     }
 
     /// <summary>The row that <see cref="HasNextAsync"/> has found.</summary>
@@ -78,11 +78,11 @@ internal sealed class Cursor(IReadOnlyList<ResultColumn> columns, IAsyncEnumerab
         catch (SqlException e)
         {
             // Clients discard the rows of a failed FETCH, so the next one would leave a gap.
-            _next = Task.FromException<bool>(new SqlException("the cursor has run out of memory; declare it again", e) { State = e.State });
+            _moveNext = Task.FromException<bool>(new SqlException("the cursor has run out of memory; declare it again", e) { State = e.State });
             throw;
         }
 
-        _next = null;
+        _moveNext = null;
         return _rows.Current;
     }
 
@@ -95,7 +95,7 @@ internal sealed class Cursor(IReadOnlyList<ResultColumn> columns, IAsyncEnumerab
         _isClosed = true;
         await ending.CancelAsync();
         // The enumerator can be disposed only when no row is being computed.
-        if (_next is Task moveNext)
+        if (_moveNext is Task moveNext)
         {
             await moveNext.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }

@@ -37,17 +37,17 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
             Empty => "",
             Nothing nothing => nothing.Tag,
             Insert insert => await InsertRowsAsync(insert, portal.Arguments, cancellation),
-            Copy copy => await CopyAsync(copy, portal.Arguments, cancellation),
+            Copy copy => await CopyToClientAsync(copy, portal.Arguments, cancellation),
             Fetch move => await MoveCursorAsync(move, cancellation),
-            Declare declare => await DeclareAsync(declare, portal.Arguments, cancellation),
-            LockTables locks => await LockAsync(locks, cancellation),
+            Declare declare => await DeclareCursorAsync(declare, portal.Arguments, cancellation),
+            LockTables locks => await LockTablesAsync(locks, cancellation),
             ViewCommand command => await ChangeViewAsync(command, cancellation),
-            Define define => await DefineAsync(define, cancellation),
+            Define define => await SubmitDefinitionAsync(define, cancellation),
             var other => await ChangeSessionAsync(other, cancellation),
         };
     }
 
-    private static string Tag(string name, long count) => string.Create(CultureInfo.InvariantCulture, $"{name} {count}");
+    private static string FormatTag(string name, long count) => string.Create(CultureInfo.InvariantCulture, $"{name} {count}");
 
     /// <returns>The tag for CommandComplete; null if the portal is suspended.</returns>
     private async ValueTask<string?> SendPortalRowsAsync(
@@ -55,8 +55,8 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
     {
         var requestedRows = maxRows > 0 ? maxRows : long.MaxValue;
         var limit = Math.Min(portal.Remaining, requestedRows);
-        var write = RowMessages.Rows(output, rows, portal.Formats, () => output.Begin('D'));
-        var count = await SendAsync(rows, limit, portal.Statement as Fetch, write, cancellation);
+        var write = RowMessages.CreateRowWriter(output, rows, portal.Formats, () => output.Begin('D'));
+        var count = await SendRowsAsync(rows, limit, portal.Statement as Fetch, write, cancellation);
         portal.Remaining -= count;
         var isSuspended = count == limit && portal.Remaining > 0;
         if (isSuspended)
@@ -66,29 +66,29 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
 
         return portal.Statement switch
         {
-            Returning => Tag("INSERT 0", count),
+            Returning => FormatTag("INSERT 0", count),
             Show => "SHOW",
             ExplainPlan => "EXPLAIN",
-            Fetch => Tag("FETCH", count),
-            _ => Tag("SELECT", count),
+            Fetch => FormatTag("FETCH", count),
+            _ => FormatTag("SELECT", count),
         };
     }
 
     private async ValueTask<string> InsertRowsAsync(Insert insert, Arguments arguments, CancellationToken cancellation)
     {
         var count = await new Insertion(session, planner, insert).RunAsync(arguments, cancellation);
-        return Tag("INSERT 0", count);
+        return FormatTag("INSERT 0", count);
     }
 
     private async ValueTask<string> MoveCursorAsync(Fetch move, CancellationToken cancellation)
     {
-        var cursor = planner.CursorOf(move.Name);
-        var count = await SendAsync(cursor, move.Count ?? long.MaxValue, move, write: _ => { }, cancellation);
-        return Tag("MOVE", count);
+        var cursor = planner.GetCursor(move.Name);
+        var count = await SendRowsAsync(cursor, move.Count ?? long.MaxValue, move, write: _ => { }, cancellation);
+        return FormatTag("MOVE", count);
     }
 
     /// <param name="fetch">Null for any other statement.</param>
-    private async Task<long> SendAsync(Cursor rows, long maxRows, Fetch? fetch, Action<object?[]> write, CancellationToken cancellation)
+    private async Task<long> SendRowsAsync(Cursor rows, long maxRows, Fetch? fetch, Action<object?[]> write, CancellationToken cancellation)
     {
         // The cursor may hold a row that was computed before the user's permission was revoked.
         rows.Access?.Check();
@@ -137,20 +137,20 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
         return count;
     }
 
-    private async Task<string> CopyAsync(Copy copy, Arguments arguments, CancellationToken cancellation)
+    private async Task<string> CopyToClientAsync(Copy copy, Arguments arguments, CancellationToken cancellation)
     {
         await using var rows = await planner.OpenAsync(copy.Query, arguments, cancellation);
         var (write, end) = copy.Format.Begin(output, rows);
-        var count = await SendAsync(rows, long.MaxValue, fetch: null, write, cancellation);
+        var count = await SendRowsAsync(rows, long.MaxValue, fetch: null, write, cancellation);
         end();
-        return Tag("COPY", count);
+        return FormatTag("COPY", count);
     }
 
-    private async Task<string> LockAsync(LockTables locks, CancellationToken cancellation)
+    private async Task<string> LockTablesAsync(LockTables locks, CancellationToken cancellation)
     {
         if (!IsInScript)
         {
-            RequireBlock("LOCK TABLE");
+            RequireTransactionBlock("LOCK TABLE");
         }
 
         foreach (var table in locks.Tables)
@@ -161,15 +161,15 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
         return "LOCK TABLE";
     }
 
-    private async Task<string> DeclareAsync(Declare declare, Arguments arguments, CancellationToken cancellation)
+    private async Task<string> DeclareCursorAsync(Declare declare, Arguments arguments, CancellationToken cancellation)
     {
         if (!declare.IsHeld && !IsInScript)
         {
-            RequireBlock("DECLARE CURSOR");
+            RequireTransactionBlock("DECLARE CURSOR");
         }
 
         var query = declare.Query with { Sql = declare.Sql };
-        await session.AddAsync(declare.Name, async () =>
+        await session.AddPortalAsync(declare.Name, async () =>
         {
             var cursor = await planner.OpenAsync(query, arguments, cancellation);
             IReadOnlyList<ushort> formats = declare.IsBinary ? [Portal.BinaryFormat] : [];
@@ -178,10 +178,10 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
         return "DECLARE CURSOR";
     }
 
-    private async Task<string> DefineAsync(Define define, CancellationToken cancellation)
+    private async Task<string> SubmitDefinitionAsync(Define define, CancellationToken cancellation)
     {
         // It takes effect at once, and no rollback could undo it.
-        RejectBlock(define.Tag);
+        RejectInTransactionBlock(define.Tag);
         session.CheckWritable(define.Tag);
         if (session.Node.Engine.Parse(define.Text) is not [var statement] || CommandId.Of(statement) is null)
         {
@@ -197,7 +197,7 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
     {
         if (command.Statement is not Milena.Sql.Parsing.RefreshView)
         {
-            RejectBlock(command.Tag);
+            RejectInTransactionBlock(command.Tag);
             session.CheckWritable(command.Tag);
         }
 
@@ -221,47 +221,47 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
                 session.Settings = session.Settings.Reset();
                 return "RESET";
             case DiscardAll:
-                RejectBlock("DISCARD ALL");
+                RejectInTransactionBlock("DISCARD ALL");
                 session.Settings = session.Settings.Reset();
                 session.Deallocate(null);
-                await session.CloseAsync(null);
+                await session.ClosePortalAsync(null);
                 return "DISCARD ALL";
             case Begin begin:
-                Warn(session.IsInBlock, States.InTransaction, "BEGIN does nothing here: a transaction is open already");
+                WarnIf(session.IsInBlock, States.InTransaction, "BEGIN does nothing here: a transaction is open already");
                 session.IsInBlock = true;
                 return await ChangeSessionAsync(begin.Modes, cancellation);
             case Finish finish:
                 return await FinishTransactionAsync(finish);
             case Savepoint savepoint:
-                RequireBlock("SAVEPOINT");
-                session.Save(savepoint.Name);
+                RequireTransactionBlock("SAVEPOINT");
+                session.CreateSavepoint(savepoint.Name);
                 return "SAVEPOINT";
             case Release release:
-                RequireBlock("RELEASE SAVEPOINT");
-                session.Leave(release.Name, rollsBack: false);
+                RequireTransactionBlock("RELEASE SAVEPOINT");
+                session.ReleaseOrRollBackSavepoint(release.Name, rollsBack: false);
                 return "RELEASE";
             case RollbackTo rollback:
-                RequireBlock("ROLLBACK TO SAVEPOINT");
-                session.Leave(rollback.Name, rollsBack: true);
+                RequireTransactionBlock("ROLLBACK TO SAVEPOINT");
+                session.ReleaseOrRollBackSavepoint(rollback.Name, rollsBack: true);
                 return "ROLLBACK";
             case Close { Name: null }:
-                await session.CloseAsync(null);
+                await session.ClosePortalAsync(null);
                 return "CLOSE CURSOR ALL";
             case Close close:
                 // Throws if the cursor does not exist.
-                session.PortalOf(close.Name);
-                await session.CloseAsync(close.Name);
+                session.GetPortal(close.Name);
+                await session.ClosePortalAsync(close.Name);
                 return "CLOSE CURSOR";
             case Prepare prepare:
                 var target = prepare.Statement with { Sql = prepare.Sql };
-                session.Add(prepare.Name, await planner.PrepareAsync(target, prepare.Types, prepare.Length, cancellation));
+                session.AddPreparedStatement(prepare.Name, await planner.PrepareAsync(target, prepare.Types, prepare.Length, cancellation));
                 return "PREPARE";
             case Deallocate { Name: null }:
                 session.Deallocate(null);
                 return "DEALLOCATE ALL";
             case Deallocate deallocate:
                 // Throws if the prepared statement does not exist.
-                session.StatementOf(deallocate.Name);
+                session.GetPreparedStatement(deallocate.Name);
                 session.Deallocate(deallocate.Name);
                 return "DEALLOCATE";
             default:
@@ -274,7 +274,7 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
         foreach (var (name, value) in set.Values)
         {
             session.Change(name, value, set.IsLocal);
-            if (value is not null && SessionSettings.Check(name) is { } warning)
+            if (value is not null && SessionSettings.FindNameWarning(name) is { } warning)
             {
                 output.Report("WARNING", States.Warning, warning);
             }
@@ -285,24 +285,24 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
     {
         if (finish.Chains)
         {
-            RequireBlock("AND CHAIN");
+            RequireTransactionBlock("AND CHAIN");
         }
 
-        Warn(!session.IsInBlock, States.NoTransaction, "no transaction is open, so there is none to end");
+        WarnIf(!session.IsInBlock, States.NoTransaction, "no transaction is open, so there is none to end");
         var commits = finish.Commits && !session.HasFailed;
         if (finish.Chains)
         {
-            await session.ChainAsync(commits, closing);
+            await session.ChainTransactionAsync(commits, closing);
         }
         else
         {
-            await session.FinishAsync(commits, closing);
+            await session.EndTransactionAsync(commits, closing);
         }
 
         return commits ? "COMMIT" : "ROLLBACK";
     }
 
-    private void Warn(bool condition, string state, string message)
+    private void WarnIf(bool condition, string state, string message)
     {
         if (condition)
         {
@@ -310,7 +310,7 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
         }
     }
 
-    private void RequireBlock(string command)
+    private void RequireTransactionBlock(string command)
     {
         if (!session.IsInBlock)
         {
@@ -318,7 +318,7 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
         }
     }
 
-    private void RejectBlock(string command)
+    private void RejectInTransactionBlock(string command)
     {
         if (session.IsInBlock)
         {

@@ -26,15 +26,15 @@ internal sealed class InsertedRows(ClientSession session, StatementPlanner plann
         var sink = context.FindSource(_insert.Target with { Schema = PgSchemas.Public });
         List<ScopeColumn> sinkColumns =
         [
-            .. sink.Keys.Concat(sink.Values).Select(column => (Name: PgNames.Shown(column.Name), column.Type))
+            .. sink.Keys.Concat(sink.Values).Select(column => (Name: PgNames.ToDisplayName(column.Name), column.Type))
                 .Select(column => new ScopeColumn(_insert.Target.Name, column.Name, column.Type) { Label = column.Name }),
         ];
         var scope = new Scope(sinkColumns);
         var compiler = new PgCompiler(scope, context);
-        var items = PgProjection.Of(statement.Items, scope, sinkColumns, FunctionCatalog.Standard.With(new PgDialect(context)));
+        var items = PgProjection.ResolveSelectList(statement.Items, scope, sinkColumns, FunctionCatalog.Standard.With(new PgDialect(context)));
         var results = items.ConvertAll(item => compiler.Compile(item.Value));
         var columns = items.Zip(results, (item, result) => new ResultColumn(item.Name, result.Type ?? SqlType.String));
-        var rows = InsertAsync(sinkColumns, context)
+        var rows = InsertRowsAsync(sinkColumns, context)
             .Select(row => results.Select(result => result.Evaluate(row)).ToArray());
         return ([.. columns], rows);
     }
@@ -50,7 +50,7 @@ internal sealed class InsertedRows(ClientSession session, StatementPlanner plann
         return sinkColumns.FindIndex(column => column.Name == _insert.Columns[valueIndex]);
     }
 
-    private async IAsyncEnumerable<object?[]> InsertAsync(List<ScopeColumn> sinkColumns, PgContext context)
+    private async IAsyncEnumerable<object?[]> InsertRowsAsync(List<ScopeColumn> sinkColumns, PgContext context)
     {
         var columnIndexes = _insert.Rows[0].Select((_, index) => FindColumnIndex(sinkColumns, index)).ToList();
         var compiler = new PgCompiler(new Scope([]), context);

@@ -18,19 +18,19 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
     /// <summary>Checks the statement, and infers the types of its parameters.</summary>
     public async Task DescribeAsync(PgContext context)
     {
-        var sink = SinkOf(context);
+        var sink = ResolveAuthorizedSink(context);
         if (insert.Query is { } query)
         {
             var queryColumns = await planner.DescribeAsync(new PgStatement.Pull(query), context);
-            ColumnsOf(sink, queryColumns!.Count);
+            ResolveTargetColumns(sink, queryColumns!.Count);
             return;
         }
 
-        var columns = ColumnsOf(sink, insert.Rows[0].Count);
+        var columns = ResolveTargetColumns(sink, insert.Rows[0].Count);
         foreach (var row in insert.Rows)
         {
             using var budget = StatementBudget.Begin(context.Cancellation);
-            Compile(row, columns, context);
+            CompileRow(row, columns, context);
         }
     }
 
@@ -38,17 +38,17 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
     public async Task<long> RunAsync(Arguments arguments, CancellationToken cancellation)
     {
         session.CheckWritable("INSERT");
-        var context = planner.ContextOf(arguments.Create(), cancellation);
-        var sink = SinkOf(context);
+        var context = planner.CreateContext(arguments.Create(), cancellation);
+        var sink = ResolveAuthorizedSink(context);
         var count = 0L;
         if (insert.Query is not { } query)
         {
-            var columns = ColumnsOf(sink, insert.Rows[0].Count);
+            var columns = ResolveTargetColumns(sink, insert.Rows[0].Count);
             foreach (var row in insert.Rows)
             {
                 // Only one row is compiled at a time.
                 using var budget = StatementBudget.Begin(cancellation);
-                await AddRowAsync(columns, [.. Compile(row, columns, context).Select(value => value.Evaluate([]))]);
+                await AddRowAsync(columns, [.. CompileRow(row, columns, context).Select(value => value.Evaluate([]))]);
             }
 
             return count;
@@ -56,7 +56,7 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
 
         await using var rows = await planner.OpenAsync(new PgStatement.Pull(query), arguments, cancellation);
         using var ending = rows.EndWith(cancellation);
-        var targets = ColumnsOf(sink, rows.Columns.Count);
+        var targets = ResolveTargetColumns(sink, rows.Columns.Count);
         var compiler = new PgCompiler(new Scope([]), context);
         var casts = targets.Select((target, index) => compiler.Assign(new Compiled(rows.Columns[index].Type, row => row[index]), target.Type))
             .ToList();
@@ -85,18 +85,18 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
             object? GetColumnValue(Column column)
             {
                 var index = columns.FindIndex(candidate => candidate.Name == column.Name);
-                return index >= 0 ? Stored(values[index], column.Type) : null;
+                return index >= 0 ? ToStoredValue(values[index], column.Type) : null;
             }
         }
     }
 
     /// <summary>Records have times in milliseconds, so these are rounded as for PostgreSQL's <c>timestamp(3)</c>.</summary>
-    private static object? Stored(object? value, SqlType type) => (value, type) switch
+    private static object? ToStoredValue(object? value, SqlType type) => (value, type) switch
     {
         (PreciseTime, _) => RoundToMilliseconds(value, type),
-        (IList items, ArrayType array) => items.Cast<object?>().Select(item => Stored(item, array.Item)).ToList(),
-        (object?[] fields, StructType structType) => fields.Select((field, index) => Stored(field, structType.Fields[index].Type)).ToArray(),
-        (IDictionary<object, object?> map, MapType mapType) => map.ToDictionary(entry => entry.Key, entry => Stored(entry.Value, mapType.Value)),
+        (IList items, ArrayType array) => items.Cast<object?>().Select(item => ToStoredValue(item, array.Item)).ToList(),
+        (object?[] fields, StructType structType) => fields.Select((field, index) => ToStoredValue(field, structType.Fields[index].Type)).ToArray(),
+        (IDictionary<object, object?> map, MapType mapType) => map.ToDictionary(entry => entry.Key, entry => ToStoredValue(entry.Value, mapType.Value)),
         _ => value,
     };
 
@@ -111,7 +111,7 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
         return milliseconds;
     }
 
-    private Source SinkOf(PgContext context)
+    private Source ResolveAuthorizedSink(PgContext context)
     {
         if (insert.Target.Schema is not (null or "public"))
         {
@@ -125,7 +125,7 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
     }
 
     /// <summary>The columns that get the values of a row.</summary>
-    private List<Column> ColumnsOf(Source sink, int valueCount)
+    private List<Column> ResolveTargetColumns(Source sink, int valueCount)
     {
         List<Column> sinkColumns = [.. sink.Keys, .. sink.Values];
         var targets = insert.Columns.Count == 0 ? sinkColumns.Take(valueCount) : insert.Columns.Select(ResolveColumn);
@@ -148,11 +148,11 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
         return columns;
 
         Column ResolveColumn(string name) => sinkColumns.Append(new Column("ROWTIME", PgTypes.TimestampTz))
-                .FirstOrDefault(column => PgNames.Shown(column.Name) == name)
+                .FirstOrDefault(column => PgNames.ToDisplayName(column.Name) == name)
             ?? throw SqlError.Of(SqlError.UndefinedColumn, $"column \"{name}\" of relation \"{insert.Target.Name}\" does not exist");
     }
 
-    private static Compiled[] Compile(IReadOnlyList<Parsing.Expression> row, List<Column> columns, PgContext context)
+    private static Compiled[] CompileRow(IReadOnlyList<Parsing.Expression> row, List<Column> columns, PgContext context)
     {
         var compiler = new PgCompiler(new Scope([]), context);
         if (row.Count != columns.Count)

@@ -7,24 +7,24 @@ namespace Milena.Sql.Server.Postgres;
 internal static class KnownParameters
 {
     /// <summary>Settings that cannot be set.</summary>
-    public static ImmutableDictionary<string, string> Facts { get; } = Table(
+    public static ImmutableDictionary<string, string> Facts { get; } = ParseDefaults(
         "server_version=16.4", "server_version_num=160004", "server_encoding=UTF8", "integer_datetimes=on", "is_superuser=off", "in_hot_standby=off",
         "max_identifier_length=63", "max_index_keys=32", "max_function_args=100", "block_size=8192", "lc_collate=C", "lc_ctype=C.UTF-8",
         $"max_connections={PostgresListener.Limits.MaxConnections}", "max_prepared_transactions=0", "shared_preload_libraries=");
 
     /// <summary>Settings that can only be set to the value that they have, because another would change what statements mean.</summary>
-    public static ImmutableDictionary<string, string> Fixed { get; } = Table(
+    public static ImmutableDictionary<string, string> Fixed { get; } = ParseDefaults(
         "client_encoding=UTF8", "standard_conforming_strings=on", "array_nulls=on", "transform_null_equals=off", "exit_on_error=off",
         "default_with_oids=off", "timezone_abbreviations=Default", "session_replication_role=origin");
 
     /// <summary>Settings that take effect.</summary>
-    public static ImmutableDictionary<string, string> Effective { get; } = Table(
+    public static ImmutableDictionary<string, string> Effective { get; } = ParseDefaults(
         $"{SessionSettings.TimeZone}=UTC", $"{SessionSettings.StatementTimeout}=0", $"{SessionSettings.ReadOnly}=off",
         $"{SessionSettings.DefaultPrefix}{SessionSettings.ReadOnly}=off", "application_name=", "search_path=\"$user\", public", "role=none",
         $"{PgStyles.DateStyle}=ISO, MDY", $"{PgStyles.IntervalStyle}=postgres", $"{PgStyles.ByteaOutput}=hex", $"{PgStyles.ExtraFloatDigits}=1");
 
     /// <summary>Settings that are kept because tools set them, and have no effect. Most tune parts of PostgreSQL that Milena lacks.</summary>
-    public static ImmutableDictionary<string, string> Ignored { get; } = Table(
+    public static ImmutableDictionary<string, string> Ignored { get; } = ParseDefaults(
         $"{SessionSettings.Isolation}=read committed", $"{SessionSettings.DefaultPrefix}{SessionSettings.Isolation}=read committed",
         "backend_flush_after=0", "backslash_quote=safe_encoding", "check_function_bodies=on", "client_connection_check_interval=0",
         "client_min_messages=notice", "commit_siblings=5", "constraint_exclusion=partition", "cpu_index_tuple_cost=0.005",
@@ -60,7 +60,7 @@ internal static class KnownParameters
     public static bool IsFlag(string name) =>
         All.GetValueOrDefault(name) is "on" or "off" && name is not ("synchronous_commit" or "debug_parallel_query");
 
-    private static ImmutableDictionary<string, string> Table(params string[] settings) =>
+    private static ImmutableDictionary<string, string> ParseDefaults(params string[] settings) =>
         settings.Select(setting => setting.Split('=', 2))
             .ToImmutableDictionary(items => items[0], items => items[1], StringComparer.OrdinalIgnoreCase);
 }

@@ -17,7 +17,7 @@ internal sealed record Login(HttpCaller Caller, Func<CancellationToken, ValueTas
     /// <summary>Runs the authentication exchange with the client. The caller then sends AuthenticationOk.</summary>
     /// <param name="user">The name in the startup message. A certificate or a token may stand for another one.</param>
     /// <exception cref="FatalException">The login is refused.</exception>
-    public static async Task<Login> QueryAsync(
+    public static async Task<Login> AuthenticateAsync(
         PostgresLogins logins, string user, X509Certificate2? certificate, string host, Stream input, Output output, CancellationToken cancellation)
     {
         var acceptsSecrets = logins.AcceptsPasswords || logins.AcceptsTokens;
@@ -47,7 +47,7 @@ internal sealed record Login(HttpCaller Caller, Func<CancellationToken, ValueTas
         }
 
         output.Begin('R').Int32(ClearPassword).End();
-        var secret = (await ReadPasswordMessageAsync()).Text();
+        var secret = (await ReadPasswordMessageAsync()).ReadString();
         return await TryLogInAsync(FormatAuthorizationHeader()) ?? throw CreatePasswordError(hint: null);
 
         string FormatAuthorizationHeader()
@@ -79,7 +79,7 @@ internal sealed record Login(HttpCaller Caller, Func<CancellationToken, ValueTas
             var mechanism = new ScramMechanism(users);
             output.Begin('R').Int32(Sasl).Text(mechanism.Name).Byte(0).End();
             var initialResponse = await ReadPasswordMessageAsync();
-            if (initialResponse.Text() != mechanism.Name)
+            if (initialResponse.ReadString() != mechanism.Name)
             {
                 throw new FatalException(States.ProtocolViolation, "the client chose a SASL mechanism that the server did not offer");
             }
@@ -87,11 +87,11 @@ internal sealed record Login(HttpCaller Caller, Func<CancellationToken, ValueTas
             // Read the credential before the exchange does, so that a password change in between invalidates the login.
             var credential = users.Find(user);
             var exchange = mechanism.BeginFor(user);
-            var step = await exchange.NextAsync(initialResponse.Value() ?? default, cancellation);
+            var step = await exchange.NextAsync(initialResponse.ReadValue() ?? default, cancellation);
             if (step is ExchangeStep.Challenge challenge)
             {
                 output.Begin('R').Int32(SaslContinue).Bytes(challenge.Bytes.Span).End();
-                step = await exchange.NextAsync((await ReadPasswordMessageAsync()).Rest(), cancellation);
+                step = await exchange.NextAsync((await ReadPasswordMessageAsync()).ReadRemainingBytes(), cancellation);
             }
 
             if (step is not ExchangeStep.Accepted accepted)

@@ -13,11 +13,11 @@ namespace Milena.Sql.Server.Postgres;
 /// </remarks>
 internal sealed class Message(char type, ReadOnlyMemory<byte> body) : IDisposable
 {
-    private const int FirstBuffer = 64 << 10;
+    private const int InitialBufferBytes = 64 << 10;
 
-    private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
+    private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
 
-    private ReadOnlyMemory<byte> _rest = body;
+    private ReadOnlyMemory<byte> _unread = body;
 
     public char Type => type;
 
@@ -41,7 +41,7 @@ internal sealed class Message(char type, ReadOnlyMemory<byte> body) : IDisposabl
         while (body.Length < length)
         {
             var read = body.Length;
-            var size = (int)Math.Min(length, Math.Max(FirstBuffer, 4L * read));
+            var size = (int)Math.Min(length, Math.Max(InitialBufferBytes, 4L * read));
             try
             {
                 // For the bytes, and for the texts that are decoded from them.
@@ -49,7 +49,7 @@ internal sealed class Message(char type, ReadOnlyMemory<byte> body) : IDisposabl
             }
             catch (SqlException e)
             {
-                await SkipAsync(input, length - read, cancellation);
+                await SkipBytesAsync(input, length - read, cancellation);
                 return new Message((char)header[0], default) { Rejection = e };
             }
 
@@ -65,7 +65,7 @@ internal sealed class Message(char type, ReadOnlyMemory<byte> body) : IDisposabl
     {
         try
         {
-            return Strict.GetString(bytes);
+            return StrictUtf8.GetString(bytes);
         }
         catch (DecoderFallbackException)
         {
@@ -74,41 +74,41 @@ internal sealed class Message(char type, ReadOnlyMemory<byte> body) : IDisposabl
     }
 
     /// <summary>Drops the body. An idle connection still refers to its last message.</summary>
-    public void Dispose() => _rest = default;
+    public void Dispose() => _unread = default;
 
-    public char Letter() => (char)Bytes(1).Span[0];
+    public char ReadChar() => (char)ReadBytes(1).Span[0];
 
-    public ushort Count() => BinaryPrimitives.ReadUInt16BigEndian(Bytes(2).Span);
+    public ushort ReadUInt16() => BinaryPrimitives.ReadUInt16BigEndian(ReadBytes(2).Span);
 
-    public int Int32() => BinaryPrimitives.ReadInt32BigEndian(Bytes(4).Span);
+    public int ReadInt32() => BinaryPrimitives.ReadInt32BigEndian(ReadBytes(4).Span);
 
     /// <summary>A text that ends with a zero byte.</summary>
-    public string Text()
+    public string ReadString()
     {
-        var length = _rest.Span.IndexOf((byte)0);
-        var text = Decode(Bytes(length).Span);
-        Bytes(1);
+        var length = _unread.Span.IndexOf((byte)0);
+        var text = Decode(ReadBytes(length).Span);
+        ReadBytes(1);
         return text;
     }
 
     /// <summary>Bytes with their length in front; null for the length -1.</summary>
-    public ReadOnlyMemory<byte>? Value()
+    public ReadOnlyMemory<byte>? ReadValue()
     {
-        var length = Int32();
+        var length = ReadInt32();
         if (length == -1)
         {
             return null;
         }
 
-        return Bytes(length);
+        return ReadBytes(length);
     }
 
     /// <summary>Items with their count in front.</summary>
-    public T[] List<T>(Func<T> read) => [.. Enumerable.Range(0, Count()).Select(_ => read())];
+    public T[] ReadList<T>(Func<T> read) => [.. Enumerable.Range(0, ReadUInt16()).Select(_ => read())];
 
-    public ReadOnlyMemory<byte> Rest() => Bytes(_rest.Length);
+    public ReadOnlyMemory<byte> ReadRemainingBytes() => ReadBytes(_unread.Length);
 
-    private static async Task SkipAsync(Stream input, long count, CancellationToken cancellation)
+    private static async Task SkipBytesAsync(Stream input, long count, CancellationToken cancellation)
     {
         var buffer = new byte[8 << 10];
         for (var left = count; left > 0; left -= buffer.Length)
@@ -117,15 +117,15 @@ internal sealed class Message(char type, ReadOnlyMemory<byte> body) : IDisposabl
         }
     }
 
-    private ReadOnlyMemory<byte> Bytes(int count)
+    private ReadOnlyMemory<byte> ReadBytes(int count)
     {
-        if (count < 0 || count > _rest.Length)
+        if (count < 0 || count > _unread.Length)
         {
             throw SqlError.Of(States.ProtocolViolation, "invalid message format");
         }
 
-        var bytes = _rest[..count];
-        _rest = _rest[count..];
+        var bytes = _unread[..count];
+        _unread = _unread[count..];
         return bytes;
     }
 }

@@ -13,23 +13,23 @@ internal sealed class Output(Stream stream, CancellationToken closing)
     private int _length;
 
     /// <summary>The end of the last whole message. What follows it is dropped when a value cannot be written.</summary>
-    private int _whole;
+    private int _completedLength;
 
-    public bool IsFull => _whole >= FlushBytes;
+    public bool IsFull => _completedLength >= FlushBytes;
 
     /// <summary>False once a flush has failed, which may have sent a part of a message.</summary>
     public bool IsIntact { get; private set; } = true;
 
     public Output Begin(char type)
     {
-        _length = _whole;
+        _length = _completedLength;
         return Byte((byte)type).Int32(0);
     }
 
     public void End()
     {
-        BinaryPrimitives.WriteInt32BigEndian(_buffer.AsSpan(_whole + 1), _length - _whole - 1);
-        _whole = _length;
+        BinaryPrimitives.WriteInt32BigEndian(_buffer.AsSpan(_completedLength + 1), _length - _completedLength - 1);
+        _completedLength = _length;
     }
 
     /// <summary>A message without a body.</summary>
@@ -56,37 +56,37 @@ internal sealed class Output(Stream stream, CancellationToken closing)
 
     public Output Byte(byte value)
     {
-        Take(1)[0] = value;
+        ReserveBytes(1)[0] = value;
         return this;
     }
 
     public Output Int16(int value)
     {
-        BinaryPrimitives.WriteInt16BigEndian(Take(2), unchecked((short)value));
+        BinaryPrimitives.WriteInt16BigEndian(ReserveBytes(2), unchecked((short)value));
         return this;
     }
 
     public Output Int32(int value)
     {
-        BinaryPrimitives.WriteInt32BigEndian(Take(4), value);
+        BinaryPrimitives.WriteInt32BigEndian(ReserveBytes(4), value);
         return this;
     }
 
     public Output Int64(long value)
     {
-        BinaryPrimitives.WriteInt64BigEndian(Take(8), value);
+        BinaryPrimitives.WriteInt64BigEndian(ReserveBytes(8), value);
         return this;
     }
 
     public Output Bytes(ReadOnlySpan<byte> bytes)
     {
-        bytes.CopyTo(Take(bytes.Length));
+        bytes.CopyTo(ReserveBytes(bytes.Length));
         return this;
     }
 
     public Output Utf8(string text)
     {
-        Encoding.UTF8.GetBytes(text, Take(Encoding.UTF8.GetByteCount(text)));
+        Encoding.UTF8.GetBytes(text, ReserveBytes(Encoding.UTF8.GetByteCount(text)));
         return this;
     }
 
@@ -108,15 +108,15 @@ internal sealed class Output(Stream stream, CancellationToken closing)
     /// <remarks>Cancelling a statement does not interrupt it: the client could not tell where the next message begins.</remarks>
     public async ValueTask FlushAsync()
     {
-        if (_whole == 0)
+        if (_completedLength == 0)
         {
             return;
         }
 
         IsIntact = false;
-        await stream.WriteAsync(_buffer.AsMemory(0, _whole), closing);
+        await stream.WriteAsync(_buffer.AsMemory(0, _completedLength), closing);
         _length = 0;
-        _whole = 0;
+        _completedLength = 0;
         IsIntact = true;
         if (_buffer.Length > 4 * FlushBytes)
         {
@@ -125,7 +125,7 @@ internal sealed class Output(Stream stream, CancellationToken closing)
         }
     }
 
-    private Span<byte> Take(int count)
+    private Span<byte> ReserveBytes(int count)
     {
         if (_buffer.Length - _length < count)
         {

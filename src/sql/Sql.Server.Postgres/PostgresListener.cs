@@ -15,8 +15,8 @@ internal sealed partial class PostgresListener : IAsyncDisposable
     private readonly ListeningSockets _sockets;
     private readonly CancellationTokenSource _stopping = new();
     private readonly ConcurrentDictionary<int, Connection> _connections = [];
-    private readonly ConcurrentDictionary<Task, bool> _serving = [];
-    private readonly Task _accepting;
+    private readonly ConcurrentDictionary<Task, bool> _connectionTasks = [];
+    private readonly Task _acceptLoop;
     private TopicSampler? _sampler;
     private int _lastId;
 
@@ -29,9 +29,9 @@ internal sealed partial class PostgresListener : IAsyncDisposable
         Security = security;
         Logins = logins;
         Log = log;
-        _sockets = Bind(listen);
+        _sockets = BindSockets(listen);
         Address = _sockets.EndPoint;
-        _accepting = SupervisedLoop.Restarts((error, pause) => NotAccepting(log, pause, error.Message)).Start(AcceptAsync, _stopping.Token);
+        _acceptLoop = SupervisedLoop.Restarts((error, pause) => NotAccepting(log, pause, error.Message)).Start(AcceptConnectionsAsync, _stopping.Token);
     }
 
     /// <summary>The same as those of the HTTP interface.</summary>
@@ -50,7 +50,7 @@ internal sealed partial class PostgresListener : IAsyncDisposable
     public bool IsFull => _connections.Count > Limits.MaxConnections;
 
     /// <summary>The one sampler that all sessions share.</summary>
-    public TopicSampler SamplerOf(SqlNode node) => LazyInitializer.EnsureInitialized(ref _sampler, () => new TopicSampler(node.Client, node.Schemas));
+    public TopicSampler GetOrCreateSampler(SqlNode node) => LazyInitializer.EnsureInitialized(ref _sampler, () => new TopicSampler(node.Client, node.Schemas));
 
     /// <summary>Cancels the running statement of a connection, if the secret is that connection's.</summary>
     public void Cancel(int id, int secret) => _connections.GetValueOrDefault(id)?.Cancel(secret);
@@ -58,13 +58,13 @@ internal sealed partial class PostgresListener : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
-        await _accepting;
+        await _acceptLoop;
         _sockets.Dispose();
         // A statement may be blocked by a registry that is gone.
-        await Task.WhenAll(_serving.Keys).WaitAsync(Limits.StopTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(_connectionTasks.Keys).WaitAsync(Limits.StopTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private static ListeningSockets Bind(IPEndPoint listen)
+    private static ListeningSockets BindSockets(IPEndPoint listen)
     {
         try
         {
@@ -76,7 +76,7 @@ internal sealed partial class PostgresListener : IAsyncDisposable
         }
     }
 
-    private async Task AcceptAsync()
+    private async Task AcceptConnectionsAsync()
     {
         // Some connections beyond the limit are still read, to tell their clients why they are refused, and to let them cancel statements.
         const int SpareConnections = 50;
@@ -95,23 +95,23 @@ internal sealed partial class PostgresListener : IAsyncDisposable
                 _lastId = (_lastId % int.MaxValue) + 1;
             }
             while (_connections.ContainsKey(_lastId));
-            Serve(socket, _lastId);
+            StartConnection(socket, _lastId);
         }
     }
 
-    private void Serve(Socket socket, int id)
+    private void StartConnection(Socket socket, int id)
     {
         var connection = new Connection(this, socket, id);
         _connections[id] = connection;
         var serving = SupervisedLoop.Ends(error => Failed(Log, error)).On(ServiceThreads.Scheduler)
             .Start(() => connection.RunAsync(_stopping.Token), _stopping.Token);
-        _serving[serving] = true;
+        _connectionTasks[serving] = true;
         serving.ContinueWith(RemoveConnection, TaskScheduler.Default);
 
         void RemoveConnection(Task completedTask)
         {
             _connections.TryRemove(id, out _);
-            _serving.TryRemove(completedTask, out _);
+            _connectionTasks.TryRemove(completedTask, out _);
         }
     }
 

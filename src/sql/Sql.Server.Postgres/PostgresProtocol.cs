@@ -18,7 +18,7 @@ public static class PostgresProtocol
         }
 
         var listener = new PostgresListener(
-            listen, server.NodeAsync, server.Security ?? new HttpSecurity(), logins, server.Logs.CreateLogger("Milena.Sql.Postgres"));
+            listen, server.WaitForNodeAsync, server.Security ?? new HttpSecurity(), logins, server.Logs.CreateLogger("Milena.Sql.Postgres"));
         server.AddListener(listener);
         return listener.Address;
     }

@@ -20,16 +20,16 @@ internal static class PushTexts
     public static Select Read(string text, ClientSession session, PgContext context)
     {
         var engine = session.Node.Engine;
-        var select = ParsePushQuery(Substitute(text, _ => "NULL"));
+        var select = ParsePushQuery(SubstituteParameters(text, _ => "NULL"));
         var query = ViewRouter.Convert(select).View!;
         if (!query.IsPostgres && !ReadsView(query, context))
         {
-            return ParsePushQuery(Bound(text, context.Parameters));
+            return ParsePushQuery(BindKsqlParameters(text, context.Parameters));
         }
 
-        var bound = Substitute(text, number => PostgresLiteralOf(number, context));
+        var bound = SubstituteParameters(text, number => FormatPostgresLiteral(number, context));
         query = ViewRouter.Convert(select with { View = null, Text = bound }).View! with { IsPostgres = true };
-        return select with { View = ViewCommands.InSession(query, session), HasExactTypes = true, Text = bound };
+        return select with { View = ViewCommands.WithSessionSettings(query, session), HasExactTypes = true, Text = bound };
 
         Select ParsePushQuery(string push)
         {
@@ -43,7 +43,7 @@ internal static class PushTexts
     }
 
     /// <exception cref="SqlException">A parameter has no value, or stands where ksqlDB's dialect takes no literal.</exception>
-    private static string Bound(string text, PgParameters parameters)
+    private static string BindKsqlParameters(string text, PgParameters parameters)
     {
         var placeholders = PgLexer.Read(text).FindAll(token => token.Kind == TokenKind.Parameter);
         var marked = text.ToCharArray();
@@ -59,10 +59,10 @@ internal static class PushTexts
             throw SqlError.Of(SqlError.SyntaxError, "the parameters of a query with EMIT must be $1, $2 and so on, outside of quotes");
         }
 
-        return Substitute(text, number =>
+        return SubstituteParameters(text, number =>
         {
             var type = parameters.TypeOf(number) ?? parameters.Infer(number, SqlType.String);
-            return LiteralOf(type, parameters.ValueOf(number));
+            return FormatKsqlLiteral(type, parameters.ValueOf(number));
         });
     }
 
@@ -80,7 +80,7 @@ internal static class PushTexts
         }
     }
 
-    private static string PostgresLiteralOf(int number, PgContext context)
+    private static string FormatPostgresLiteral(int number, PgContext context)
     {
         var type = context.Parameters.TypeOf(number) ?? context.Parameters.Infer(number, SqlType.String);
         var value = context.Parameters.ValueOf(number);
@@ -89,7 +89,7 @@ internal static class PushTexts
         return type == SqlType.String ? $"({text})" : $"CAST({text} AS {PgTypes.Display(type)})";
     }
 
-    private static string Substitute(string text, Func<int, string> formatLiteral)
+    private static string SubstituteParameters(string text, Func<int, string> formatLiteral)
     {
         var bound = new StringBuilder();
         var end = 0;
@@ -113,7 +113,7 @@ internal static class PushTexts
         return bound.Append(text, end, text.Length - end).ToString();
     }
 
-    private static string LiteralOf(SqlType type, object? value)
+    private static string FormatKsqlLiteral(SqlType type, object? value)
     {
         var cast = PgTypes.NameOf(type) switch
         {

@@ -29,7 +29,7 @@ internal static class RowMessages
     }
 
     /// <param name="begin">Begins the message of a row: DataRow, or CopyData of a binary COPY, which has the same body.</param>
-    public static Action<object?[]> Rows(Output output, Cursor rows, IReadOnlyList<ushort> formats, Action begin)
+    public static Action<object?[]> CreateRowWriter(Output output, Cursor rows, IReadOnlyList<ushort> formats, Action begin)
     {
         var writers = rows.Columns.Select(CreateValueWriter).ToArray();
         return row =>
@@ -48,7 +48,7 @@ internal static class RowMessages
         {
             if (Portal.IsBinary(formats, index))
             {
-                return BinaryValues.WriterOf(output, column.Type, rows.Context);
+                return BinaryValues.CreateWriter(output, column.Type, rows.Context);
             }
 
             return value => output.Utf8(PgText.Format(value, column.Type, rows.Context));

@@ -26,10 +26,10 @@ internal sealed partial record SessionSettings(
     private const int MaxNames = 1000;
     private const int MaxLength = 10_000;
 
-    private static readonly string[] Levels = ["read uncommitted", "read committed", "repeatable read", "serializable"];
+    private static readonly string[] IsolationLevels = ["read uncommitted", "read committed", "repeatable read", "serializable"];
 
     /// <summary>Cached, because every query needs these settings and they seldom change.</summary>
-    private (object? Source, IReadOnlyDictionary<string, string> Values) _ofQueries;
+    private (object? Source, IReadOnlyDictionary<string, string> Values) _cachedQuerySettings;
 
     /// <summary>The settings whose values a client is sent at the start and after each change.</summary>
     public static IReadOnlyList<string> Reported { get; } =
@@ -43,16 +43,16 @@ internal sealed partial record SessionSettings(
     {
         get
         {
-            if (!ReferenceEquals(_ofQueries.Source, Current))
+            if (!ReferenceEquals(_cachedQuerySettings.Source, Current))
             {
-                _ofQueries = (Current, Current.Where(pair => KnownSettings.Has(pair.Key)).ToDictionary());
+                _cachedQuerySettings = (Current, Current.Where(pair => KnownSettings.Has(pair.Key)).ToDictionary());
             }
 
-            return _ofQueries.Values;
+            return _cachedQuerySettings.Values;
         }
     }
 
-    public PgStyles Styles => PgStyles.Of(name => Current[name]);
+    public PgStyles Styles => PgStyles.FromSettings(name => Current[name]);
 
     public string? this[string name] => Current.GetValueOrDefault(name);
 
@@ -86,12 +86,12 @@ internal sealed partial record SessionSettings(
 
     /// <summary>A duration such as 500, 500ms, 30s or 2min; a bare number is in milliseconds.</summary>
     /// <exception cref="SqlException">The text is not a duration.</exception>
-    public static TimeSpan DurationOf(string name, string text)
+    public static TimeSpan ParseDuration(string name, string text)
     {
         var parts = Duration().Match(text);
         if (!parts.Success)
         {
-            throw Invalid(name, text);
+            throw CreateInvalidValueError(name, text);
         }
 
         var unitMs = parts.Groups[2].Value switch
@@ -106,28 +106,28 @@ internal sealed partial record SessionSettings(
         var milliseconds = double.Parse(parts.Groups[1].Value, CultureInfo.InvariantCulture) * unitMs;
         if (milliseconds > int.MaxValue)
         {
-            throw Invalid(name, text);
+            throw CreateInvalidValueError(name, text);
         }
 
         return TimeSpan.FromMilliseconds(Math.Ceiling(milliseconds));
     }
 
-    public static bool FlagOf(string name, string text) => text.ToUpperInvariant() switch
+    public static bool ParseFlag(string name, string text) => text.ToUpperInvariant() switch
     {
         "ON" or "TRUE" or "YES" or "1" or "T" => true,
         "OFF" or "FALSE" or "NO" or "0" or "F" => false,
-        _ => throw Invalid(name, text),
+        _ => throw CreateInvalidValueError(name, text),
     };
 
     /// <summary>The warning about a name that is meant for queries; null for none. Applications keep their own values under other names.</summary>
-    public static string? Check(string name)
+    public static string? FindNameWarning(string name)
     {
         var isMeantForQueries = KnownSettings.Has(name)
             || (name.Contains('.', StringComparison.Ordinal) && KnownSettings.Session.IsMistyped(name));
         return isMeantForQueries ? KnownSettings.Session.Check(name) : null;
     }
 
-    public static SqlException Unknown(string name) => SqlError.Of(SqlError.UndefinedObject, $"unrecognized configuration parameter \"{name}\"");
+    public static SqlException CreateUnknownSettingError(string name) => SqlError.Of(SqlError.UndefinedObject, $"unrecognized configuration parameter \"{name}\"");
 
     /// <param name="value">Null for the initial one.</param>
     /// <exception cref="SqlException">The setting is unknown, or cannot have the value.</exception>
@@ -136,7 +136,7 @@ internal sealed partial record SessionSettings(
         // As in PostgreSQL, applications may keep values of their own under names with a dot.
         if (!Current.TryGetKey(name, out var canonicalName) && !name.Contains('.', StringComparison.Ordinal) && !KnownSettings.Has(name))
         {
-            throw Unknown(name);
+            throw CreateUnknownSettingError(name);
         }
 
         var hasTooManyNames = Current.Count >= MaxNames && !Current.ContainsKey(name);
@@ -146,7 +146,7 @@ internal sealed partial record SessionSettings(
             throw SqlError.Of(SqlError.ProgramLimitExceeded, $"a session may have {MaxNames} settings of {MaxLength} characters each");
         }
 
-        value = value is null ? Initial.GetValueOrDefault(canonicalName) : Checked(canonicalName, value);
+        value = value is null ? Initial.GetValueOrDefault(canonicalName) : ValidateAndNormalize(canonicalName, value);
         return this with { Lasting = isLocal ? Lasting : ApplyChange(Lasting), Current = ApplyChange(Current) };
 
         ImmutableDictionary<string, string> ApplyChange(ImmutableDictionary<string, string> settings) =>
@@ -167,7 +167,7 @@ internal sealed partial record SessionSettings(
         Current = Lasting.SetItem(ReadOnly, Lasting[DefaultPrefix + ReadOnly]).SetItem(Isolation, Lasting[DefaultPrefix + Isolation]),
     };
 
-    private string Checked(string name, string value)
+    private string ValidateAndNormalize(string name, string value)
     {
         if (KnownParameters.Facts.ContainsKey(name))
         {
@@ -177,7 +177,7 @@ internal sealed partial record SessionSettings(
         var normalized = NormalizeValue(name, value);
         if (KnownParameters.All.ContainsKey(name) && name.EndsWith("_timeout", StringComparison.Ordinal))
         {
-            DurationOf(name, value);
+            ParseDuration(name, value);
         }
 
         if (!KnownParameters.Fixed.TryGetValue(name, out var fixedValue))
@@ -199,16 +199,16 @@ internal sealed partial record SessionSettings(
         var lowerCase = value.ToLowerInvariant();
         return name switch
         {
-            TimeZone => PgZones.NameOfSetting(value),
+            TimeZone => PgZones.NormalizeSetting(value),
             PgStyles.DateStyle or PgStyles.IntervalStyle or PgStyles.ByteaOutput or PgStyles.ExtraFloatDigits =>
-                PgStyles.Checked(name, value, Current[name]) ?? throw Invalid(name, value),
-            Isolation or DefaultPrefix + Isolation when Levels.Contains(lowerCase) => lowerCase,
-            Isolation or DefaultPrefix + Isolation => throw Invalid(name, value),
+                PgStyles.NormalizeSetting(name, value, Current[name]) ?? throw CreateInvalidValueError(name, value),
+            Isolation or DefaultPrefix + Isolation when IsolationLevels.Contains(lowerCase) => lowerCase,
+            Isolation or DefaultPrefix + Isolation => throw CreateInvalidValueError(name, value),
             "role" when lowerCase == "none" => lowerCase,
             "session_authorization" or "role" when value == Current["session_authorization"] => value,
             "session_authorization" or "role" => throw SqlError.Of(
                 SqlError.InsufficientPrivilege, "a session cannot change its user; connect again as that user"),
-            _ when KnownParameters.IsFlag(name) => FlagOf(name, value) ? "on" : "off",
+            _ when KnownParameters.IsFlag(name) => ParseFlag(name, value) ? "on" : "off",
             _ => value,
         };
     }
@@ -236,7 +236,7 @@ internal sealed partial record SessionSettings(
         }
     }
 
-    private static SqlException Invalid(string name, string value) =>
+    private static SqlException CreateInvalidValueError(string name, string value) =>
         SqlError.Of(SqlError.InvalidParameterValue, $"invalid value for parameter \"{name}\": \"{value}\"");
 
     [GeneratedRegex(@"(?:-c\s*|--)([^\s=]+)=((?:\\.|[^\s\\])*)")]

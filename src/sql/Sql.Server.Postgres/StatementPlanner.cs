@@ -16,11 +16,11 @@ namespace Milena.Sql.Server.Postgres;
 /// <summary>Finds the parameters and columns of statements, and opens their rows, with the rights of the session's user.</summary>
 internal sealed class StatementPlanner(ClientSession session, TopicSampler sampler)
 {
-    public PgContext ContextOf(PgParameters? parameters, CancellationToken cancellation)
+    public PgContext CreateContext(PgParameters? parameters, CancellationToken cancellation)
     {
         var engine = session.Node.Engine;
         var topics = new UserTopics(sampler, session.Rights, engine.Settings, cancellation);
-        var catalog = new PgCatalog(session.Rights.SeenOf(engine.Catalog), session, topics);
+        var catalog = new PgCatalog(session.Rights.FilterVisible(engine.Catalog), session, topics);
         return new PgContext(session, catalog, parameters) { Cancellation = cancellation };
     }
 
@@ -33,7 +33,7 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
         }
     }
 
-    public Cursor CursorOf(string name) => session.PortalOf(name).Rows ?? throw SqlError.Of(States.WrongState, $"portal \"{name}\" has no rows");
+    public Cursor GetCursor(string name) => session.GetPortal(name).Rows ?? throw SqlError.Of(States.WrongState, $"portal \"{name}\" has no rows");
 
     /// <param name="types">The types that the client has given its parameters.</param>
     /// <param name="length">Of the statement's text.</param>
@@ -43,7 +43,7 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
         session.Query = statement.Sql;
         // The plan is not kept.
         using var budget = StatementBudget.Begin(cancellation);
-        var context = ContextOf(new PgParameters(types), cancellation);
+        var context = CreateContext(new PgParameters(types), cancellation);
         var columns = await DescribeAsync(statement, context);
         return new Prepared(statement, context.Parameters.Types, columns, length);
     }
@@ -55,8 +55,8 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
         session.Query = statement.Sql;
         if (statement is Execute execute)
         {
-            var prepared = TargetOf(execute);
-            var values = ValuesOf(execute, ContextOf(arguments.Create(), cancellation)).Select(value => value.Evaluate([]));
+            var prepared = GetPreparedStatement(execute);
+            var values = CompileArguments(execute, CreateContext(arguments.Create(), cancellation)).Select(value => value.Evaluate([]));
             arguments = new Arguments(prepared.Types, [.. values]);
             statement = prepared.Statement;
         }
@@ -64,7 +64,7 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
         return statement switch
         {
             Fetch { Skips: false } fetch =>
-                new Portal(fetch, arguments, CursorOf(fetch.Name), formats ?? session.PortalOf(fetch.Name).Formats),
+                new Portal(fetch, arguments, GetCursor(fetch.Name), formats ?? session.GetPortal(fetch.Name).Formats),
             Returning or Pull or Push or Show or ExplainPlan =>
                 new Portal(statement, arguments, await OpenAsync(statement, arguments, cancellation), formats ?? []),
             _ => new Portal(statement, arguments, rows: null, []),
@@ -85,7 +85,7 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
         {
             using var link = cancellation.Register(ending.Cancel);
             using var budget = StatementBudget.Begin(ending.Token);
-            var context = ContextOf(arguments.Create(), ending.Token);
+            var context = CreateContext(arguments.Create(), ending.Token);
             if (query is Returning returning)
             {
                 var inserted = await new InsertedRows(session, this, returning).PlanAsync(context);
@@ -95,8 +95,8 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
             if (query is Pull pull)
             {
                 var access = new ReadAccess(session.Rights);
-                var response = await QueryAsync(pull.Select, context, access);
-                return new Cursor(ColumnsOf(response), response.Rows, context, ending) { Dropped = response.Dropped, Access = access };
+                var response = await PlanPullQueryAsync(pull.Select, context, access);
+                return new Cursor(GetResultColumns(response), response.Rows, context, ending) { Dropped = response.Dropped, Access = access };
             }
 
             if (query is ExplainPlan explain)
@@ -109,7 +109,7 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
                 return await OpenPushQueryAsync(push, context, ending);
             }
 
-            var (columns, rows) = Shown((Show)query);
+            var (columns, rows) = ShowSettings((Show)query);
             return new Cursor(columns, rows, context, ending);
         }
         catch
@@ -125,18 +125,18 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
         switch (statement)
         {
             case Pull pull:
-                return ColumnsOf(await QueryAsync(pull.Select, context, new ReadAccess(session.Rights)));
+                return GetResultColumns(await PlanPullQueryAsync(pull.Select, context, new ReadAccess(session.Rights)));
             case Push push:
                 return DescribePush(PushTexts.Read(push.Text, session, context));
             case ExplainPlan:
                 return ExplainPlan.Columns;
             case Show show:
-                return Shown(show).Columns;
+                return ShowSettings(show).Columns;
             case Fetch { Skips: false } fetch:
-                return CursorOf(fetch.Name).Columns;
+                return GetCursor(fetch.Name).Columns;
             case Execute execute:
-                ValuesOf(execute, context);
-                return TargetOf(execute).Columns;
+                CompileArguments(execute, context);
+                return GetPreparedStatement(execute).Columns;
             case Returning returning:
                 return (await new InsertedRows(session, this, returning).PlanAsync(context)).Columns;
             case Insert insert:
@@ -163,7 +163,7 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
     private async Task<Cursor> OpenPushQueryAsync(Push push, PgContext context, CancellationTokenSource ending)
     {
         var select = PushTexts.Read(push.Text, session, context);
-        var stream = await Api.QueryEndpoint.RequestAsync(
+        var stream = await Api.QueryEndpoint.StartQueryAsync(
             session.Node, push.Text, session.Settings.OfQueries, session.Rights, ending.Token, select);
         var changes = stream.Rows.Select(row => row.Values);
         if (stream.Limit is { } limit)
@@ -171,7 +171,7 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
             changes = changes.Take(limit);
         }
 
-        var cursor = new Cursor([.. stream.Columns.Select(Shown)], changes, context, ending)
+        var cursor = new Cursor([.. stream.Columns.Select(WithPostgresName)], changes, context, ending)
         {
             IsPush = true,
             IsEndless = stream.Limit is null,
@@ -183,27 +183,27 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
         return cursor;
     }
 
-    private static List<ResultColumn> ColumnsOf(PullQueries.PullQueryResult response) =>
+    private static List<ResultColumn> GetResultColumns(PullQueries.PullQueryResult response) =>
         [.. response.Columns.Select(column => new ResultColumn(column.Name, column.Type))];
 
-    private async Task<PullQueries.PullQueryResult> QueryAsync(Select select, PgContext context, ReadAccess access)
+    private async Task<PullQueries.PullQueryResult> PlanPullQueryAsync(Select select, PgContext context, ReadAccess access)
     {
         await ((PgCatalog)context.Catalog).LoadAsync(select);
         // Planning may block on a lookup in the schema registry.
         return await ServiceThreads.Run(
-            () => session.Node.Ask(select, new PgDialect(context), session.Settings.OfQueries, access), context.Cancellation);
+            () => session.Node.RunPullQuery(select, new PgDialect(context), session.Settings.OfQueries, access), context.Cancellation);
     }
 
     private List<ResultColumn> DescribePush(Select select)
     {
         var engine = session.Node.Engine;
         var push = ReaderQueries.Prepare(select, engine.Catalog, engine.Settings.With(session.Settings.OfQueries), session.Rights);
-        return [.. push.Columns.Select(column => Shown(new ResultColumn(column.Name, column.Type)))];
+        return [.. push.Columns.Select(column => WithPostgresName(new ResultColumn(column.Name, column.Type)))];
     }
 
-    private static ResultColumn Shown(ResultColumn column) => column with { Name = PgNames.Shown(column.Name) };
+    private static ResultColumn WithPostgresName(ResultColumn column) => column with { Name = PgNames.ToDisplayName(column.Name) };
 
-    private (IReadOnlyList<ResultColumn> Columns, IAsyncEnumerable<object?[]> Rows) Shown(Show show)
+    private (IReadOnlyList<ResultColumn> Columns, IAsyncEnumerable<object?[]> Rows) ShowSettings(Show show)
     {
         if (show.Name is not { } name)
         {
@@ -211,23 +211,23 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
             return ([CreateTextColumn("name"), CreateTextColumn("setting"), CreateTextColumn("description")], all.ToAsyncEnumerable());
         }
 
-        object?[][] rows = [[session.Setting(name) ?? throw SessionSettings.Unknown(name)]];
+        object?[][] rows = [[session.Setting(name) ?? throw SessionSettings.CreateUnknownSettingError(name)]];
         session.Settings.Current.TryGetKey(name, out var canonicalName);
         return ([CreateTextColumn(canonicalName)], rows.ToAsyncEnumerable());
 
         static ResultColumn CreateTextColumn(string column) => new(column, SqlType.String);
     }
 
-    private Prepared TargetOf(Execute execute) => session.StatementOf(execute.Name) switch
+    private Prepared GetPreparedStatement(Execute execute) => session.GetPreparedStatement(execute.Name) switch
     {
         { Statement: Execute } => throw SqlError.Of(SqlError.FeatureNotSupported, "EXECUTE cannot run another EXECUTE"),
         var prepared when prepared.Types.Count == execute.Values.Count => prepared,
         _ => throw SqlError.Of(SqlError.SyntaxError, $"EXECUTE needs one value for each parameter of \"{execute.Name}\""),
     };
 
-    private List<Compiled> ValuesOf(Execute execute, PgContext context)
+    private List<Compiled> CompileArguments(Execute execute, PgContext context)
     {
         var compiler = new PgCompiler(new Scope([]), context);
-        return [.. execute.Values.Zip(TargetOf(execute).Types, (value, type) => compiler.Assign(compiler.Compile(value), type))];
+        return [.. execute.Values.Zip(GetPreparedStatement(execute).Types, (value, type) => compiler.Assign(compiler.Compile(value), type))];
     }
 }

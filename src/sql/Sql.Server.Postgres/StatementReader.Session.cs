@@ -8,7 +8,7 @@ namespace Milena.Sql.Server.Postgres;
 internal sealed partial class StatementReader
 {
     /// <summary>A session keeps this much of its last statement's text, outside of the memory budget.</summary>
-    private const int MaxShownLength = 16_384;
+    private const int MaxRetainedTextLength = 16_384;
 
     /// <remarks>
     /// Milena has no locks. It accepts the three modes that SELECT and INSERT take by themselves in PostgreSQL: those exclude only the other
@@ -16,24 +16,24 @@ internal sealed partial class StatementReader
     /// </remarks>
     private LockTables ReadLock()
     {
-        Skip("TABLE");
-        var tables = List(() =>
+        SkipOptional("TABLE");
+        var tables = ReadSeparated(() =>
         {
-            Skip("ONLY");
-            var table = RelationName();
-            Skip("*");
-            var schema = table.Schema is null ? "" : PgNames.Quoted(table.Schema) + ".";
-            return new Pull(ParseSelect($"TABLE {schema}{PgNames.Quoted(table.Name)}"));
+            SkipOptional("ONLY");
+            var table = ReadRelationName();
+            SkipOptional("*");
+            var schema = table.Schema is null ? "" : PgNames.QuoteIfNeeded(table.Schema) + ".";
+            return new Pull(ParseSelect($"TABLE {schema}{PgNames.QuoteIfNeeded(table.Name)}"));
         });
         if (!TryTake("IN") || !TryTakeWeakLockMode())
         {
-            throw Rejected(
+            throw CreateError(
                 SqlError.FeatureNotSupported,
                 "a lock that keeps other sessions out is not supported; LOCK takes only ACCESS SHARE, ROW SHARE and ROW EXCLUSIVE");
         }
 
         Expect("MODE");
-        Skip("NOWAIT");
+        SkipOptional("NOWAIT");
         return new LockTables(tables);
     }
 
@@ -44,7 +44,7 @@ internal sealed partial class StatementReader
     {
         if (Current.Is("PREPARED"))
         {
-            throw Missing("a two-phase commit");
+            throw CreateUnsupportedError("a two-phase commit");
         }
 
         return new Finish(commits) { Chains = !TryTake("AND", "NO", "CHAIN") && TryTake("AND", "CHAIN") };
@@ -55,17 +55,17 @@ internal sealed partial class StatementReader
     {
         if (!TryTake("ALL"))
         {
-            List(RelationName);
+            ReadSeparated(ReadRelationName);
         }
 
-        OneOf("DEFERRED", "IMMEDIATE");
+        ExpectOneOf("DEFERRED", "IMMEDIATE");
         return new Nothing("SET CONSTRAINTS");
     }
 
     /// <summary>Reads <c>INTERVAL '+02:00' HOUR TO MINUTE</c> as the text that the setting takes for it.</summary>
     private string ReadZoneOffset()
     {
-        if (Expression() is not Cast { Value: Literal { Value: string offset } })
+        if (ParseExpression() is not Cast { Value: Literal { Value: string offset } })
         {
             throw Wrong();
         }

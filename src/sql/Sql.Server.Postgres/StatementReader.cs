@@ -8,14 +8,14 @@ namespace Milena.Sql.Server.Postgres;
 /// <summary>Reads the statements around queries: those of sessions, transactions and cursors, COPY and INSERT.</summary>
 internal sealed partial class StatementReader : PgParser
 {
-    private static readonly string[] Unsupported =
+    private static readonly string[] UnsupportedCommands =
     [
         "UPDATE", "DELETE", "MERGE", "TRUNCATE", "LISTEN", "NOTIFY", "GRANT", "REVOKE", "COMMENT", "VACUUM", "ANALYZE", "CALL",
         "DO", "PRINT",
     ];
 
     /// <summary>What ksqlDB's dialect has after SHOW, where PostgreSQL's has a setting.</summary>
-    private static readonly string[] Lists = ["STREAMS", "TABLES", "TOPICS", "QUERIES", "CONNECTORS", "FUNCTIONS", "TYPES", "PROPERTIES"];
+    private static readonly string[] KsqlListKeywords = ["STREAMS", "TABLES", "TOPICS", "QUERIES", "CONNECTORS", "FUNCTIONS", "TYPES", "PROPERTIES"];
 
     private static readonly (string[] Words, string Name)[] SettingPhrases =
     [
@@ -39,7 +39,7 @@ internal sealed partial class StatementReader : PgParser
         var reader = new StatementReader(text);
         var statement = reader.ReadStatement();
         reader.ExpectEnd();
-        return statement with { Sql = text[..Math.Min(text.Length, MaxShownLength)] };
+        return statement with { Sql = text[..Math.Min(text.Length, MaxRetainedTextLength)] };
     }
 
     private PgStatement ReadStatement()
@@ -60,12 +60,12 @@ internal sealed partial class StatementReader : PgParser
             throw Wrong();
         }
 
-        if (Unsupported.Contains(Current.Text))
+        if (UnsupportedCommands.Contains(Current.Text))
         {
-            throw Missing(Current.Text);
+            throw CreateUnsupportedError(Current.Text);
         }
 
-        var isKsqlShow = Current.Is("SHOW") && Array.Exists(Lists, list => Peek(1).Is(list));
+        var isKsqlShow = Current.Is("SHOW") && Array.Exists(KsqlListKeywords, list => Peek(1).Is(list));
         if (Current.Is("DESCRIBE") || Current.Is("LIST") || isKsqlShow)
         {
             throw SqlError.Of(
@@ -83,7 +83,7 @@ internal sealed partial class StatementReader : PgParser
         switch (word)
         {
             case "CREATE" or "DROP" or "ALTER" or "TERMINATE" or "PAUSE" or "RESUME":
-            case "INSERT" when Emits(Tokens.Count - 1):
+            case "INSERT" when HasEmitClause(Tokens.Count - 1):
                 return ReadKsqlDefinition(word);
             case "INSERT":
                 return ReadInsert();
@@ -98,51 +98,51 @@ internal sealed partial class StatementReader : PgParser
             case "RESET" when TryTake("ALL"):
                 return new ResetAll();
             case "RESET":
-                return new SetValues([(SettingName(), null)], IsLocal: false, "RESET");
+                return new SetValues([(ReadSettingName(), null)], IsLocal: false, "RESET");
             case "SHOW":
-                return new Show(TryTake("ALL") ? null : SettingName());
+                return new Show(TryTake("ALL") ? null : ReadSettingName());
             case "DISCARD" when TryTake("ALL"):
                 return new DiscardAll();
             case "DISCARD":
-                return new Nothing($"DISCARD {OneOf("PLANS", "SEQUENCES", "TEMP", "TEMPORARY")}");
+                return new Nothing($"DISCARD {ExpectOneOf("PLANS", "SEQUENCES", "TEMP", "TEMPORARY")}");
             case "UNLISTEN":
                 if (!TryTake("*"))
                 {
-                    Name();
+                    ParseName();
                 }
 
                 return new Nothing(word);
             case "BEGIN" or "START":
-                Skip("TRANSACTION", "WORK");
+                SkipOptional("TRANSACTION", "WORK");
                 var tag = word == "BEGIN" ? word : "START TRANSACTION";
-                return new Begin(new SetValues(Modes(""), IsLocal: true, tag));
+                return new Begin(new SetValues(ReadTransactionModes(""), IsLocal: true, tag));
             case "COMMIT" or "END" or "ROLLBACK" or "ABORT":
-                Skip("TRANSACTION", "WORK");
+                SkipOptional("TRANSACTION", "WORK");
                 if (word == "ROLLBACK" && TryTake("TO"))
                 {
-                    return new RollbackTo(NameAfter("SAVEPOINT"));
+                    return new RollbackTo(ReadNameAfter("SAVEPOINT"));
                 }
 
                 return ReadFinish(commits: word is "COMMIT" or "END");
             case "SAVEPOINT":
-                return new Savepoint(Name());
+                return new Savepoint(ParseName());
             case "RELEASE":
-                return new Release(NameAfter("SAVEPOINT"));
+                return new Release(ReadNameAfter("SAVEPOINT"));
             case "DECLARE":
                 return ReadDeclare();
             case "FETCH" or "MOVE":
                 return ReadFetch(skips: word == "MOVE");
             case "CLOSE":
-                return new Close(TryTake("ALL") ? null : Name());
+                return new Close(TryTake("ALL") ? null : ParseName());
             case "PREPARE" when Current.Is("TRANSACTION") && Peek().Kind == TokenKind.Text:
-                throw Missing("a two-phase commit");
+                throw CreateUnsupportedError("a two-phase commit");
             case "PREPARE":
                 return ReadPrepare();
             case "EXECUTE":
-                return new Execute(Name(), ListInParentheses(Expression));
+                return new Execute(ParseName(), ReadListInParentheses(ParseExpression));
             case "DEALLOCATE":
-                Skip("PREPARE");
-                return new Deallocate(TryTake("ALL") ? null : Name());
+                SkipOptional("PREPARE");
+                return new Deallocate(TryTake("ALL") ? null : ParseName());
             default:
                 At--;
                 throw Wrong();
@@ -166,8 +166,8 @@ internal sealed partial class StatementReader : PgParser
 
     private Prepare ReadPrepare()
     {
-        var name = Name();
-        var types = ListInParentheses(Type);
+        var name = ParseName();
+        var types = ReadListInParentheses(ParseTypeName);
         Expect("AS");
         var statement = TryTake("INSERT") ? ReadInsert() : ReadQuery(Tokens.Count - 1);
         return new Prepare(name, types, statement, Text.Length);
@@ -176,37 +176,37 @@ internal sealed partial class StatementReader : PgParser
     /// <param name="end">The index of the token behind the query.</param>
     private PgStatement ReadQuery(int end)
     {
-        if (!Emits(end))
+        if (!HasEmitClause(end))
         {
-            return new Pull(Selection());
+            return new Pull(ParseSelectStatement());
         }
 
         var start = Current.Start;
         At = end;
-        return new Push(TextFrom(start));
+        return new Push(GetTextFrom(start));
     }
 
-    private bool Emits(int end) =>
+    private bool HasEmitClause(int end) =>
         Enumerable.Range(At, end - At).Any(at => Tokens[at].Is("EMIT") && (Tokens[at + 1].Is("CHANGES") || Tokens[at + 1].Is("FINAL")));
 
     private PgStatement ReadInsert()
     {
         Expect("INTO");
-        var target = RelationName();
-        var columns = IsQuery ? [] : ListInParentheses(Name);
+        var target = ReadRelationName();
+        var columns = IsQuery ? [] : ReadListInParentheses(ParseName);
         Insert insert;
         if (TryTake("VALUES"))
         {
-            insert = new Insert(target, columns, List(ReadInsertRow), Query: null);
+            insert = new Insert(target, columns, ReadSeparated(ReadInsertRow), Query: null);
         }
         else
         {
-            insert = new Insert(target, columns, Rows: [], Selection());
+            insert = new Insert(target, columns, Rows: [], ParseSelectStatement());
         }
 
         if (Current.Is("ON"))
         {
-            throw Missing("ON CONFLICT");
+            throw CreateUnsupportedError("ON CONFLICT");
         }
 
         if (!TryTake("RETURNING"))
@@ -216,10 +216,10 @@ internal sealed partial class StatementReader : PgParser
 
         if (insert.Query is not null)
         {
-            throw Missing("RETURNING after INSERT … SELECT");
+            throw CreateUnsupportedError("RETURNING after INSERT … SELECT");
         }
 
-        return new Returning(insert, List(Item));
+        return new Returning(insert, ReadSeparated(ParseSelectItem));
     }
 
     private List<Expression> ReadInsertRow()
@@ -230,7 +230,7 @@ internal sealed partial class StatementReader : PgParser
         }
 
         // The default of every column is null.
-        return ListInParentheses(() => TryTake("DEFAULT") ? new Literal(null) : Expression());
+        return ReadListInParentheses(() => TryTake("DEFAULT") ? new Literal(null) : ParseExpression());
     }
 
     private Copy ReadCopy()
@@ -238,16 +238,16 @@ internal sealed partial class StatementReader : PgParser
         var query = ReadCopySource();
         if (Current.Is("FROM"))
         {
-            throw Missing("COPY FROM");
+            throw CreateUnsupportedError("COPY FROM");
         }
 
         if (!TryTake("TO", "STDOUT"))
         {
-            throw Current.Is("TO") ? Missing("COPY to a file or program of the server") : Wrong();
+            throw Current.Is("TO") ? CreateUnsupportedError("COPY to a file or program of the server") : Wrong();
         }
 
-        Skip("WITH");
-        var options = ListInParentheses(() => (Name: Label(), Values: ReadCopyOptionValues()));
+        SkipOptional("WITH");
+        var options = ReadListInParentheses(() => (Name: ParseLabel(), Values: ReadCopyOptionValues()));
         while (Current.Kind == TokenKind.Word)
         {
             options.Add(ReadLegacyCopyOption());
@@ -255,7 +255,7 @@ internal sealed partial class StatementReader : PgParser
 
         if (options.CountBy(option => option.Name).Any(occurrences => occurrences.Value > 1))
         {
-            throw Rejected(SqlError.SyntaxError, "conflicting or redundant options");
+            throw CreateError(SqlError.SyntaxError, "conflicting or redundant options");
         }
 
         var valuesByName = options.ToDictionary(option => option.Name, option => (IReadOnlyList<string>)option.Values);
@@ -271,11 +271,11 @@ internal sealed partial class StatementReader : PgParser
             return query;
         }
 
-        var source = RelationName();
-        var columns = ListInParentheses(Name);
-        var items = columns.Count == 0 ? "*" : string.Join(", ", columns.Select(PgNames.Quoted));
-        var schema = source.Schema is null ? "" : PgNames.Quoted(source.Schema) + ".";
-        return new Pull(ParseSelect($"SELECT {items} FROM {schema}{PgNames.Quoted(source.Name)}"));
+        var source = ReadRelationName();
+        var columns = ReadListInParentheses(ParseName);
+        var items = columns.Count == 0 ? "*" : string.Join(", ", columns.Select(PgNames.QuoteIfNeeded));
+        var schema = source.Schema is null ? "" : PgNames.QuoteIfNeeded(source.Schema) + ".";
+        return new Pull(ParseSelect($"SELECT {items} FROM {schema}{PgNames.QuoteIfNeeded(source.Name)}"));
     }
 
     /// <returns>The index of the closing parenthesis, or of the end token if it is missing.</returns>
@@ -317,7 +317,7 @@ internal sealed partial class StatementReader : PgParser
             return ["*"];
         }
 
-        return Current.Is("(") ? ListInParentheses(Name) : [PlainValue()];
+        return Current.Is("(") ? ReadListInParentheses(ParseName) : [ReadPlainValue()];
     }
 
     /// <summary>Reads the older syntax without parentheses, which psql's \copy and many programs write.</summary>
@@ -325,12 +325,12 @@ internal sealed partial class StatementReader : PgParser
     {
         if (TryTake("FORCE", "QUOTE"))
         {
-            return ("force_quote", TryTake("*") ? ["*"] : List(Name));
+            return ("force_quote", TryTake("*") ? ["*"] : ReadSeparated(ParseName));
         }
 
         if (Current.Is("CSV") || Current.Is("BINARY"))
         {
-            return ("format", [Label()]);
+            return ("format", [ParseLabel()]);
         }
 
         if (TryTake("HEADER"))
@@ -338,14 +338,14 @@ internal sealed partial class StatementReader : PgParser
             return ("header", ["on"]);
         }
 
-        return (Label(), [ValueAfter("AS")]);
+        return (ParseLabel(), [ReadValueAfter("AS")]);
     }
 
     private SetValues ReadSet()
     {
         if (TryTake("SESSION", "CHARACTERISTICS", "AS", "TRANSACTION"))
         {
-            return new SetValues(Modes(SessionSettings.DefaultPrefix), IsLocal: false);
+            return new SetValues(ReadTransactionModes(SessionSettings.DefaultPrefix), IsLocal: false);
         }
 
         var isLocal = TryTake("LOCAL");
@@ -358,14 +358,14 @@ internal sealed partial class StatementReader : PgParser
         {
             if (Current.Is("SNAPSHOT"))
             {
-                throw Missing("a snapshot");
+                throw CreateUnsupportedError("a snapshot");
             }
 
-            return new SetValues(Modes(""), IsLocal: true);
+            return new SetValues(ReadTransactionModes(""), IsLocal: true);
         }
 
         var isPhrase = Array.Exists(["TIME", "NAMES", "SCHEMA", "SESSION", "ROLE", "XML"], Current.Is);
-        var name = SettingName();
+        var name = ReadSettingName();
         if (name == SessionSettings.TimeZone && Current.Is("INTERVAL"))
         {
             return new SetValues([(name, ReadZoneOffset())], isLocal);
@@ -382,12 +382,12 @@ internal sealed partial class StatementReader : PgParser
             return new SetValues([(name, null)], isLocal);
         }
 
-        var values = List(PlainValue).Select(value => name == "search_path" ? PgNames.Quoted(value) : value);
+        var values = ReadSeparated(ReadPlainValue).Select(value => name == "search_path" ? PgNames.QuoteIfNeeded(value) : value);
         return new SetValues([(name, string.Join(", ", values))], isLocal);
     }
 
     /// <summary>A name with or without dots, a phrase that stands for one, or a name in quotes as in ksqlDB.</summary>
-    private string SettingName()
+    private string ReadSettingName()
     {
         foreach (var (words, name) in SettingPhrases)
         {
@@ -397,17 +397,17 @@ internal sealed partial class StatementReader : PgParser
             }
         }
 
-        return Current.Kind == TokenKind.Text ? Take().Text : string.Join('.', List(Label, "."));
+        return Current.Kind == TokenKind.Text ? Take().Text : string.Join('.', ReadSeparated(ParseLabel, "."));
     }
 
-    private List<(string, string?)> Modes(string prefix)
+    private List<(string, string?)> ReadTransactionModes(string prefix)
     {
         var modes = new List<(string, string?)>();
         while (Current.Kind == TokenKind.Word)
         {
             var (name, value) = ReadTransactionMode();
             modes.Add((prefix + name, value));
-            Skip(",");
+            SkipOptional(",");
         }
 
         return modes;
@@ -422,7 +422,7 @@ internal sealed partial class StatementReader : PgParser
 
         if (TryTake("READ"))
         {
-            var isReadOnly = OneOf("ONLY", "WRITE") == "ONLY";
+            var isReadOnly = ExpectOneOf("ONLY", "WRITE") == "ONLY";
             return (SessionSettings.ReadOnly, isReadOnly ? "on" : "off");
         }
 
@@ -443,26 +443,26 @@ internal sealed partial class StatementReader : PgParser
     {
         if (TryTake("READ"))
         {
-            return $"READ {OneOf("COMMITTED", "UNCOMMITTED")}";
+            return $"READ {ExpectOneOf("COMMITTED", "UNCOMMITTED")}";
         }
 
-        return TryTake("REPEATABLE", "READ") ? "REPEATABLE READ" : OneOf("SERIALIZABLE");
+        return TryTake("REPEATABLE", "READ") ? "REPEATABLE READ" : ExpectOneOf("SERIALIZABLE");
     }
 
     private Declare ReadDeclare()
     {
-        var name = Name();
+        var name = ParseName();
         var isBinary = false;
         while (!TryTake("CURSOR"))
         {
             if (Current.Is("SCROLL"))
             {
-                throw Missing("SCROLL");
+                throw CreateUnsupportedError("SCROLL");
             }
 
             if (!TryTake("NO", "SCROLL"))
             {
-                var option = OneOf("BINARY", "INSENSITIVE", "ASENSITIVE");
+                var option = ExpectOneOf("BINARY", "INSENSITIVE", "ASENSITIVE");
                 isBinary |= option == "BINARY";
             }
         }
@@ -474,19 +474,19 @@ internal sealed partial class StatementReader : PgParser
 
     private Fetch ReadFetch(bool skips)
     {
-        Skip("FORWARD", "NEXT");
+        SkipOptional("FORWARD", "NEXT");
         if (Array.Exists(["BACKWARD", "PRIOR", "FIRST", "LAST", "ABSOLUTE", "RELATIVE", "-"], Current.Is) && Peek().Kind != TokenKind.End)
         {
-            throw Rejected(States.WrongState, "a cursor cannot go back; declare it again to read earlier rows");
+            throw CreateError(States.WrongState, "a cursor cannot go back; declare it again to read earlier rows");
         }
 
         var count = ReadFetchCount(skips);
-        Skip("FROM", "IN");
-        var name = Name();
+        SkipOptional("FROM", "IN");
+        var name = ParseName();
         var timeout = default(TimeSpan?);
         if (TryTake("WITH", "(", "TIMEOUT"))
         {
-            timeout = SessionSettings.DurationOf("timeout", ValueAfter("="));
+            timeout = SessionSettings.ParseDuration("timeout", ReadValueAfter("="));
             Expect(")");
         }
 
@@ -511,13 +511,13 @@ internal sealed partial class StatementReader : PgParser
         var isForward = count > 0 || skips;
         if (!isNumber || !isForward)
         {
-            throw Rejected(States.WrongState, "a cursor cannot go back; declare it again to read earlier rows");
+            throw CreateError(States.WrongState, "a cursor cannot go back; declare it again to read earlier rows");
         }
 
         return count;
     }
 
-    private SourceReference RelationName() => List(Label, ".") switch
+    private SourceReference ReadRelationName() => ReadSeparated(ParseLabel, ".") switch
     {
         [var name] => new SourceReference(name, null),
         [var schema, var name] => new SourceReference(name, null) { Schema = schema },
@@ -526,7 +526,7 @@ internal sealed partial class StatementReader : PgParser
     };
 
     /// <summary>A text, a number or a word.</summary>
-    private string PlainValue()
+    private string ReadPlainValue()
     {
         if (TryTake("-"))
         {
@@ -538,16 +538,16 @@ internal sealed partial class StatementReader : PgParser
             return Take().Text;
         }
 
-        return Label();
+        return ParseLabel();
     }
 
-    private string ValueAfter(string optional)
+    private string ReadValueAfter(string optional)
     {
-        Skip(optional);
-        return PlainValue();
+        SkipOptional(optional);
+        return ReadPlainValue();
     }
 
-    private string NameAfter(string optional)
+    private string ReadNameAfter(string optional)
     {
         // As the last word of the statement, the keyword is itself the name.
         if (Peek().Kind != TokenKind.End)
@@ -555,23 +555,23 @@ internal sealed partial class StatementReader : PgParser
             TryTake(optional);
         }
 
-        return Name();
+        return ParseName();
     }
 
     /// <returns>Empty if no parenthesis follows.</returns>
-    private List<T> ListInParentheses<T>(Func<T> read)
+    private List<T> ReadListInParentheses<T>(Func<T> read)
     {
         if (!TryTake("("))
         {
             return [];
         }
 
-        var items = List(read);
+        var items = ReadSeparated(read);
         Expect(")");
         return items;
     }
 
-    private string OneOf(params string[] words)
+    private string ExpectOneOf(params string[] words)
     {
         if (!Array.Exists(words, Current.Is))
         {
@@ -582,7 +582,7 @@ internal sealed partial class StatementReader : PgParser
     }
 
     /// <summary>Takes one of these words, if it comes next.</summary>
-    private void Skip(params string[] words)
+    private void SkipOptional(params string[] words)
     {
         if (Array.Exists(words, Current.Is))
         {

@@ -52,7 +52,7 @@ internal static class States
         OverflowException => SqlError.NumericValueOutOfRange,
         ApiException { InnerException: SqlException cause } => Of(cause),
         ApiException { Code: ApiException.TooManyReaders } => ConfiguredLimit,
-        _ => FromApiError(SqlRoutes.ErrorOf(error)),
+        _ => FromApiError(SqlRoutes.ToApiError(error)),
     };
 
     private static string? FromApiError(ApiException? error)

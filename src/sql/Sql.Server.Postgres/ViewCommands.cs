@@ -45,7 +45,7 @@ internal sealed class ViewCommands(ClientSession session)
             return new ExplainPlan(text[second.Start..]);
         }
 
-        if (!IsOfView(tokens))
+        if (!IsViewStatement(tokens))
         {
             return null;
         }
@@ -53,13 +53,13 @@ internal sealed class ViewCommands(ClientSession session)
         return new ViewCommand(ViewStatementParser.Read(text), $"{first.Text} MATERIALIZED VIEW");
     }
 
-    public static ViewQuery InSession(ViewQuery query, ClientSession session) =>
+    public static ViewQuery WithSessionSettings(ViewQuery query, ClientSession session) =>
         query with { TimeZone = session.Setting(SessionSettings.TimeZone)!, SearchPath = session.Setting("search_path")! };
 
     /// <summary>Runs a statement of either dialect, and sends its message and warnings as notices.</summary>
     public async Task SubmitAsync(Statement statement, Output output, CancellationToken cancellation)
     {
-        var outcome = await session.Node.SubmitAsync(InSession(statement), session.Settings.OfQueries, session.Rights, cancellation);
+        var outcome = await session.Node.SubmitAsync(WithSessionSettings(statement), session.Settings.OfQueries, session.Rights, cancellation);
         if (outcome.Status == Outcome.Error)
         {
             throw new SqlException(outcome.Message);
@@ -92,7 +92,7 @@ internal sealed class ViewCommands(ClientSession session)
         IEnumerable<string> steps;
         try
         {
-            steps = await StepsAsync(explain, context);
+            steps = await DescribePlanStepsAsync(explain, context);
         }
         catch (SqlException e) when (lookups.Count > 0)
         {
@@ -102,7 +102,7 @@ internal sealed class ViewCommands(ClientSession session)
         return steps.Concat(lookups.Select(line => $"As a pull query: {line}")).Select(line => new object?[] { line }).ToAsyncEnumerable();
     }
 
-    private async Task<IEnumerable<string>> StepsAsync(ExplainPlan explain, PgContext context)
+    private async Task<IEnumerable<string>> DescribePlanStepsAsync(ExplainPlan explain, PgContext context)
     {
         var statement = ParseExplain(explain.Text, context);
         var settings = new Session(session.Settings.OfQueries.ToDictionary(), []);
@@ -130,10 +130,10 @@ internal sealed class ViewCommands(ClientSession session)
             _ => throw SqlError.Of(
                 SqlError.FeatureNotSupported, "EXPLAIN takes a query, a CREATE that has one, or the id of a query"),
         };
-        return new Explain(null, InSession(statement));
+        return new Explain(null, WithSessionSettings(statement));
     }
 
-    private static bool IsOfView(List<Token> tokens)
+    private static bool IsViewStatement(List<Token> tokens)
     {
         var isCreateOrReplace = tokens.Count >= 4 && tokens[0].Is("CREATE") && tokens[1].Is("OR");
         if (isCreateOrReplace)
@@ -146,14 +146,14 @@ internal sealed class ViewCommands(ClientSession session)
     }
 
     /// <summary>The statement gets the session's time zone as an option, so that its text creates the same view in any session.</summary>
-    private Statement InSession(Statement statement)
+    private Statement WithSessionSettings(Statement statement)
     {
         if (statement is not CreateView { Query.IsPostgres: true } view)
         {
             return statement;
         }
 
-        view = view with { Query = InSession(view.Query, session) };
+        view = view with { Query = WithSessionSettings(view.Query, session) };
         if (ReferenceEquals(session.Zone, TimeZoneInfo.Utc) || view.Properties.ContainsKey(ViewProperties.TimeZone))
         {
             return view;

@@ -124,11 +124,11 @@ public sealed record SqlOptions
     {
         var isStatefulTakeover = plan is { Begins: null, Topology.Stores.Count: > 0 };
         var suffix = isStatefulTakeover ? "_anew" : "";
-        return GroupBefore(plan) + suffix;
+        return GetKsqlGroup(plan) + suffix;
     }
 
     /// <summary>The group that ksqlDB used for the query, if the query was taken over.</summary>
-    internal string GroupBefore(Plan plan) => $"_confluent-ksql-{ServiceId}query_{plan.Group}";
+    internal string GetKsqlGroup(Plan plan) => $"_confluent-ksql-{ServiceId}query_{plan.Group}";
 
     /// <summary>Checks the name of a setting in a server's configuration.</summary>
     /// <returns>A warning; null if the setting has an effect.</returns>
@@ -157,7 +157,7 @@ public sealed record SqlOptions
             ExtensionFolder = settings.GetValueOrDefault("ksql.extension.dir"),
             HasExtensions = !"false".Equals(settings.GetValueOrDefault("ksql.udfs.enabled"), StringComparison.OrdinalIgnoreCase),
             // Omit secrets, because these settings are written to the command topic with each statement.
-            Settings = settings.Where(setting => !IsWithheld(setting.Key, setting.Value)).ToDictionary(),
+            Settings = settings.Where(setting => !IsPrivateToNode(setting.Key, setting.Value)).ToDictionary(),
         };
         // Refuse wrong values before the node starts.
         _ = options.ReadProcessingLog();
@@ -217,6 +217,6 @@ public sealed record SqlOptions
     }
 
     /// <summary>Secrets, and the addresses of other services, which only this node needs.</summary>
-    private static bool IsWithheld(string name, string value) => Redactor.IsSecret(name, value)
+    private static bool IsPrivateToNode(string name, string value) => Redactor.IsSecret(name, value)
         || name.EndsWith("connect.url", StringComparison.OrdinalIgnoreCase) || name.EndsWith("registry.url", StringComparison.OrdinalIgnoreCase);
 }

@@ -46,7 +46,7 @@ public sealed class SqlServer : IAsyncDisposable
         }
 
         var server = new SqlServer(options with { HasTls = security?.Tls is not null }, logs ?? NullLoggerFactory.Instance, security);
-        var api = new HttpApi("SQL", [], routes => SqlRoutes.Map(routes, server.NodeAsync)) { HasHttp2 = true, NeedsClusterRights = true };
+        var api = new HttpApi("SQL", [], routes => SqlRoutes.Map(routes, server.WaitForNodeAsync)) { HasHttp2 = true, NeedsClusterRights = true };
         server._host = await HttpHost.StartAsync(listen, api, server.Logs, security: security);
         return server;
     }
@@ -56,7 +56,7 @@ public sealed class SqlServer : IAsyncDisposable
     /// <param name="schemas">The schema registry, for the formats that have schemas.</param>
     /// <param name="schemasOf">Returns the schema registry with the rights of a logged-in client; null if every client may use all schemas.</param>
     public void Open(MilenaClient client, ISchemaRegistry schemas, Func<HttpCaller, ISchemaRegistry>? schemasOf = null) =>
-        _opened.SetResult(new SqlNode(client, schemas, schemasOf, _options, AddressOf(_host.Address), Logs));
+        _opened.SetResult(new SqlNode(client, schemas, schemasOf, _options, GetAdvertisedAddress(_host.Address), Logs));
 
     /// <summary>Adds the listener of another protocol. The server stops it together with the HTTP interface, before the queries.</summary>
     internal void AddListener(IAsyncDisposable listener) => _listeners.Add(listener);
@@ -86,7 +86,7 @@ public sealed class SqlServer : IAsyncDisposable
     }
 
     /// <summary>By default, a server that listens on all interfaces advertises its machine's name.</summary>
-    private string AddressOf(Uri listen)
+    private string GetAdvertisedAddress(Uri listen)
     {
         if (_options.AdvertisedAddress is { } advertised)
         {
@@ -101,7 +101,7 @@ public sealed class SqlServer : IAsyncDisposable
     /// <summary>
     /// Waits for the node to be ready, up to the response timeout. A node that has just started usually reads its statements in less time.
     /// </summary>
-    internal async Task<SqlNode> NodeAsync(CancellationToken cancellation)
+    internal async Task<SqlNode> WaitForNodeAsync(CancellationToken cancellation)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         limit.CancelAfter(_options.ResponseTimeout);

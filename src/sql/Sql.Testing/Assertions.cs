@@ -10,15 +10,15 @@ namespace Milena.Sql.Testing;
 /// </summary>
 internal sealed class Assertions(TestHost host)
 {
-    private readonly Dictionary<string, int> _checked = [];
+    private readonly Dictionary<string, int> _checkedCountsByTopic = [];
 
     /// <exception cref="SqlException">The next record differs, or there is none.</exception>
     public void Check(AssertValues assert, Engine engine)
     {
         var source = engine.Find(assert.Expected.Name);
         var records = host.Records.Where(record => record.Topic == source.Topic).ToList();
-        var index = _checked.GetValueOrDefault(source.Topic);
-        _checked[source.Topic] = index + 1;
+        var index = _checkedCountsByTopic.GetValueOrDefault(source.Topic);
+        _checkedCountsByTopic[source.Topic] = index + 1;
         if (index >= records.Count)
         {
             throw new SqlException($"Expected record {index + 1} of {source.Name}, and there are only {records.Count}.");
@@ -32,7 +32,7 @@ internal sealed class Assertions(TestHost host)
 
         // Serialize the expected row as INSERT INTO does. That does not support windows, so the window is ignored.
         var insertableSource = source with { Window = null, IsReadOnly = false, IsMaintained = false };
-        var expected = RowInsertion.RecordOf(row, insertableSource, engine.Settings);
+        var expected = RowInsertion.CreateRecord(row, insertableSource, engine.Settings);
         var value = assert.IsGone ? null : expected.Value;
         var record = records[index];
         var key = record.Key;
@@ -44,8 +44,8 @@ internal sealed class Assertions(TestHost host)
         if (source.IsMaintained)
         {
             // A view may write numbers in other forms than INSERT does, and a table without key columns has opaque keys.
-            key = source.Keys.Count == 0 ? null : Rewritten(key, source.CreateKeyFormat());
-            record = record with { Value = Rewritten(record.Value, source.CreateValueFormat()) };
+            key = source.Keys.Count == 0 ? null : Reserialize(key, source.CreateKeyFormat());
+            record = record with { Value = Reserialize(record.Value, source.CreateValueFormat()) };
         }
 
         var hasExpectedTime = expected.TimestampMs is null || expected.TimestampMs == record.TimestampMs;
@@ -56,7 +56,7 @@ internal sealed class Assertions(TestHost host)
                     + $"and it is {FormatRecord(key, record.Value, record.TimestampMs)}.");
         }
 
-        string FormatRecord(byte[]? keyBytes, byte[]? valueBytes, long? time) => SqlTests.Write(writer =>
+        string FormatRecord(byte[]? keyBytes, byte[]? valueBytes, long? time) => SqlTests.WriteJson(writer =>
         {
             writer.WriteStartObject();
             writer.WritePropertyName("key");
@@ -102,7 +102,7 @@ internal sealed class Assertions(TestHost host)
         }
     }
 
-    private static byte[]? Rewritten(byte[]? bytes, RowFormat format)
+    private static byte[]? Reserialize(byte[]? bytes, RowFormat format)
     {
         if (bytes is null)
         {

@@ -44,10 +44,10 @@ internal sealed class CaseResultWriter(Utf8JsonWriter writer, Engine? engine, Te
         try
         {
             // The records are in memory, so this does not block.
-            response = engine!.Ask(request, host);
+            response = engine!.RunPullQuery(request, host);
             rows = [.. response.Rows.ToBlockingEnumerable()];
         }
-        catch (Exception e) when (SqlTests.IsOfTheCase(e))
+        catch (Exception e) when (SqlTests.IsCausedByTestCase(e))
         {
             writer.WriteString("error", e.Message);
             return;

@@ -41,10 +41,10 @@ public static class SqlTests
             testCase = JsonSerializer.Deserialize(line, CaseFormat.Default.TestCase)!;
             CreateSchemasAndTopics(testCase, host);
             engine = CreateEngine(testCase, host);
-            error = Execute(testCase, engine, new Assertions(host));
+            error = ExecuteStatements(testCase, engine, new Assertions(host));
             if (error is null)
             {
-                error = Send(testCase, engine, host);
+                error = SendInputs(testCase, engine, host);
             }
         }
         catch (JsonException e)
@@ -59,13 +59,13 @@ public static class SqlTests
         try
         {
             var requests = error is null ? testCase?.Requests : null;
-            return Write(writer => new CaseResultWriter(writer, engine, host).Write(error, requests ?? []));
+            return WriteJson(writer => new CaseResultWriter(writer, engine, host).Write(error, requests ?? []));
         }
-        catch (Exception e) when (IsOfTheCase(e))
+        catch (Exception e) when (IsCausedByTestCase(e))
         {
             // A record could not be decoded with the formats of its source.
             using var emptyHost = new TestHost();
-            return Write(writer => new CaseResultWriter(writer, null, emptyHost).Write(error ?? (null, e.Message), []));
+            return WriteJson(writer => new CaseResultWriter(writer, null, emptyHost).Write(error ?? (null, e.Message), []));
         }
     }
 
@@ -90,11 +90,11 @@ public static class SqlTests
         var properties = testCase.Properties ?? [];
         var settings = properties.ToDictionary(property => property.Key, property => property.Value.ToString());
         var extensionFolder = settings.GetValueOrDefault("ksql.extension.dir");
-        var functions = extensionFolder is null ? null : Functions.GetOrAdd(extensionFolder, Load);
+        var functions = extensionFolder is null ? null : Functions.GetOrAdd(extensionFolder, LoadFunctions);
         return host.CreateEngine(settings, functions);
     }
 
-    private static FunctionCatalog Load(string folder) => ExtensionFolder.Add(
+    private static FunctionCatalog LoadFunctions(string folder) => ExtensionFolder.Add(
         FunctionCatalog.Standard,
         folder,
         (text, isProblem) =>
@@ -105,7 +105,7 @@ public static class SqlTests
             }
         });
 
-    internal static string Write(Action<Utf8JsonWriter> write)
+    internal static string WriteJson(Action<Utf8JsonWriter> write)
     {
         using var stream = new MemoryStream();
         using (var writer = new Utf8JsonWriter(stream, Options))
@@ -119,11 +119,11 @@ public static class SqlTests
     /// <summary>
     /// Whether the statements or records of a case can cause this exception. Any other exception is a bug in this program, and ends it.
     /// </summary>
-    internal static bool IsOfTheCase(Exception e) =>
+    internal static bool IsCausedByTestCase(Exception e) =>
         e is SqlException or Streams.StreamsException or FormatException or ArithmeticException or ArgumentException or InvalidOperationException
             or InvalidCastException or JsonException or NotSupportedException;
 
-    private static (int? Statement, string Message)? Execute(TestCase testCase, Engine engine, Assertions assertions)
+    private static (int? Statement, string Message)? ExecuteStatements(TestCase testCase, Engine engine, Assertions assertions)
     {
         var variables = new Dictionary<string, string>();
         for (var i = 0; i < testCase.Statements.Count; i++)
@@ -133,10 +133,10 @@ public static class SqlTests
                 foreach (var text in StatementTexts.Split(testCase.Statements[i]))
                 {
                     var statement = engine.Parse(StatementTexts.Substitute(text, variables)).Single();
-                    Execute(statement, engine, variables, assertions);
+                    ExecuteStatement(statement, engine, variables, assertions);
                 }
             }
-            catch (Exception e) when (IsOfTheCase(e))
+            catch (Exception e) when (IsCausedByTestCase(e))
             {
                 return (i, e.Message);
             }
@@ -146,7 +146,7 @@ public static class SqlTests
     }
 
     /// <summary>Executes a statement. Read-only statements are skipped, because no user reads their responses.</summary>
-    private static void Execute(Statement statement, Engine engine, Dictionary<string, string> variables, Assertions assertions)
+    private static void ExecuteStatement(Statement statement, Engine engine, Dictionary<string, string> variables, Assertions assertions)
     {
         switch (statement)
         {
@@ -170,7 +170,7 @@ public static class SqlTests
         }
     }
 
-    private static (int? Statement, string Message)? Send(TestCase testCase, Engine engine, TestHost host)
+    private static (int? Statement, string Message)? SendInputs(TestCase testCase, Engine engine, TestHost host)
     {
         foreach (var input in testCase.Inputs ?? [])
         {
@@ -180,13 +180,13 @@ public static class SqlTests
                 var source = sources.Find(source => source.Keys.Count > 0) ?? sources.FirstOrDefault();
                 host.Write(new TestRecord(
                     input.Topic,
-                    TopicValues.KeyBytes(input.Key, input.Window, source),
-                    TopicValues.ValueBytes(input.Value, source),
+                    TopicValues.SerializeKey(input.Key, input.Window, source),
+                    TopicValues.SerializeValue(input.Value, source),
                     input.Timestamp ?? 0,
                     [.. (input.Headers ?? []).Select(header => KeyValuePair.Create(header.Key, header.Value))],
                     IsInput: true));
             }
-            catch (Exception e) when (IsOfTheCase(e))
+            catch (Exception e) when (IsCausedByTestCase(e))
             {
                 return (null, e.Message);
             }

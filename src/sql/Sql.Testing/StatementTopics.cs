@@ -25,9 +25,9 @@ public static class StatementTopics
                     case [CreateSource create]:
                         return new SourceProperties(create.Properties).Topic;
                     case [CreateAs create]:
-                        return QueryCreation.TopicOf(create, engine.Settings);
+                        return QueryCreation.GetSinkTopic(create, engine.Settings);
                     case [CreateView create]:
-                        return new ViewProperties(create).TopicOf(engine.Settings);
+                        return new ViewProperties(create).GetSinkTopic(engine.Settings);
                     case [(CreateType or SetProperty) and var statement]:
                         engine.Execute(statement);
                         return null;

@@ -19,7 +19,7 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
     private readonly List<(Plan Plan, TopologyTestDriver Driver)> _queries = [];
 
     /// <summary>The records that wait for paused queries, by query id.</summary>
-    private readonly Dictionary<string, List<TestRecord>> _waiting = [];
+    private readonly Dictionary<string, List<TestRecord>> _backlogs = [];
 
     public TestSchemas Schemas { get; } = new();
 
@@ -56,7 +56,7 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
     {
         if (plan.View is not null && _records.Exists(record => record.Topic == plan.Sink.Topic))
         {
-            throw ViewCreation.TopicHasRecords(plan.Sink);
+            throw ViewCreation.CreateTopicNotEmptyError(plan.Sink);
         }
 
         var serviceId = plan.Settings["ksql.service.id"] ?? "default_";
@@ -67,11 +67,11 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
         };
         _queries.Add((plan, driver));
         // A query may have results before its first record, such as a count of 0.
-        Collect(plan, driver);
+        ForwardResults(plan, driver);
         var topics = plan.Sources.Select(source => source.Topic).ToHashSet();
         foreach (var record in _records.Where(record => topics.Contains(record.Topic)).ToList())
         {
-            Process(plan, driver, record);
+            ProcessRecord(plan, driver, record);
         }
     }
 
@@ -83,16 +83,16 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
             _queries.Remove((plan, driver));
         }
 
-        _waiting.Remove(query);
+        _backlogs.Remove(query);
     }
 
-    public void Pause(string query) => _waiting[query] = [];
+    public void Pause(string query) => _backlogs[query] = [];
 
     public void Resume(Plan plan)
     {
-        _waiting.Remove(plan.Id, out var waiting);
+        _backlogs.Remove(plan.Id, out var waiting);
         var (_, driver) = _queries.Find(query => query.Plan.Id == plan.Id);
-        waiting?.ForEach(record => Process(plan, driver, record));
+        waiting?.ForEach(record => ProcessRecord(plan, driver, record));
     }
 
     public void Write(string topic, byte[]? key, byte[]? value, long timestampMs) =>
@@ -104,13 +104,13 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
         var readers = _queries.Where(query => query.Plan.Sources.Any(source => source.Topic == record.Topic)).ToList();
         foreach (var (plan, driver) in readers)
         {
-            if (_waiting.TryGetValue(plan.Id, out var waiting))
+            if (_backlogs.TryGetValue(plan.Id, out var waiting))
             {
                 waiting.Add(record);
             }
             else
             {
-                Process(plan, driver, record);
+                ProcessRecord(plan, driver, record);
             }
         }
     }
@@ -147,13 +147,13 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
         }
     }
 
-    private void Process(Plan plan, TopologyTestDriver driver, TestRecord record)
+    private void ProcessRecord(Plan plan, TopologyTestDriver driver, TestRecord record)
     {
         driver.Send(record.Topic, record.Key, record.Value, DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs), record.Headers);
-        Collect(plan, driver);
+        ForwardResults(plan, driver);
     }
 
-    private void Collect(Plan plan, TopologyTestDriver driver)
+    private void ForwardResults(Plan plan, TopologyTestDriver driver)
     {
         foreach (var written in driver.ReadAll<byte[], byte[]>(plan.Sink.Topic))
         {

@@ -10,7 +10,7 @@ namespace Milena.Sql.Testing;
 internal static class TopicValues
 {
     /// <param name="source">The stream or table on the topic; null if there is none.</param>
-    public static byte[]? KeyBytes(JsonElement? key, WindowOfCase? window, Source? source)
+    public static byte[]? SerializeKey(JsonElement? key, WindowOfCase? window, Source? source)
     {
         if (source is { Keys.Count: 0 } || IsNull(key))
         {
@@ -22,7 +22,7 @@ internal static class TopicValues
             return Encoding.UTF8.GetBytes(key!.Value.GetRawText());
         }
 
-        var bytes = Bytes(key!.Value, source.KeyFormat, source.Keys, source.CreateKeyFormat);
+        var bytes = Serialize(key!.Value, source.KeyFormat, source.Keys, source.CreateKeyFormat);
         if (window is null || source.Window is null)
         {
             return bytes;
@@ -31,7 +31,7 @@ internal static class TopicValues
         return new WindowedKey(bytes, window.Start, window.End).Write(source.Window);
     }
 
-    public static byte[]? ValueBytes(JsonElement? value, Source? source)
+    public static byte[]? SerializeValue(JsonElement? value, Source? source)
     {
         if (IsNull(value))
         {
@@ -43,7 +43,7 @@ internal static class TopicValues
             return Encoding.UTF8.GetBytes(value!.Value.GetRawText());
         }
 
-        return Bytes(value!.Value, source.ValueFormat, source.Values, source.CreateValueFormat);
+        return Serialize(value!.Value, source.ValueFormat, source.Values, source.CreateValueFormat);
     }
 
     public static WindowOfCase? WriteKey(Utf8JsonWriter writer, byte[]? key, Source source)
@@ -56,12 +56,12 @@ internal static class TopicValues
 
         if (source.Window is not { } window)
         {
-            Write(writer, key, source.KeyFormat, source.Keys, source.CreateKeyFormat());
+            WriteAsJson(writer, key, source.KeyFormat, source.Keys, source.CreateKeyFormat());
             return null;
         }
 
         var windowed = WindowedKey.Read(key, window);
-        Write(writer, windowed.Key, source.KeyFormat, source.Keys, source.CreateKeyFormat());
+        WriteAsJson(writer, windowed.Key, source.KeyFormat, source.Keys, source.CreateKeyFormat());
         return new WindowOfCase(windowed.Start, windowed.End);
     }
 
@@ -73,18 +73,18 @@ internal static class TopicValues
         }
         else
         {
-            Write(writer, value, source.ValueFormat, source.Values, source.CreateValueFormat());
+            WriteAsJson(writer, value, source.ValueFormat, source.Values, source.CreateValueFormat());
         }
     }
 
     private static bool IsNull(JsonElement? json) => json is null or { ValueKind: JsonValueKind.Null or JsonValueKind.Undefined };
 
-    private static byte[] Bytes(JsonElement json, string format, IReadOnlyList<Column> columns, Func<RowFormat> createFormat)
+    private static byte[] Serialize(JsonElement json, string format, IReadOnlyList<Column> columns, Func<RowFormat> createFormat)
     {
         if (columns.Count > 0 && createFormat() is SchemaBasedFormat schemas)
         {
             var data = new ArrayBufferWriter<byte>();
-            schemas.WriteAsOthers(type => SqlJsonCodec.Read(json, type), data);
+            schemas.WriteWithNewestSchema(type => SqlJsonCodec.Read(json, type), data);
             return data.WrittenSpan.ToArray();
         }
 
@@ -103,11 +103,11 @@ internal static class TopicValues
         }
     }
 
-    private static void Write(Utf8JsonWriter writer, byte[] bytes, string format, IReadOnlyList<Column> columns, RowFormat reader)
+    private static void WriteAsJson(Utf8JsonWriter writer, byte[] bytes, string format, IReadOnlyList<Column> columns, RowFormat reader)
     {
         if (reader is SchemaBasedFormat schemas)
         {
-            var (value, type) = schemas.ReadAsOthers(bytes);
+            var (value, type) = schemas.ReadWithWriterSchema(bytes);
             SqlJsonCodec.Write(writer, value, type);
             return;
         }

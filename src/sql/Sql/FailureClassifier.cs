@@ -16,19 +16,19 @@ internal static class FailureClassifier
     /// Whether an unreadable record may still be valid, and so must not be skipped. This includes a record whose schema is registered
     /// but cannot be fetched.
     /// </summary>
-    public static bool SparesRecord(Exception error) =>
-        IsTransient(error) || Causes.Any(error, static cause => cause is RegistryException registryError && !IsMissing(registryError));
+    public static bool MayRecordBeValid(Exception error) =>
+        IsTransient(error) || Causes.Any(error, static cause => cause is RegistryException registryError && !IsNotFound(registryError));
 
     private static bool IsTransientCause(Exception cause) => cause switch
     {
         MemoryLimitException or ClientException { IsRetriable: true } => true,
-        RegistryException error => !IsMissing(error) && !IsRejection(error),
+        RegistryException error => !IsNotFound(error) && !IsSchemaRejected(error),
         _ => false,
     };
 
     /// <summary>The registry's error codes are an HTTP status followed by two digits, such as 40401.</summary>
-    private static bool IsMissing(RegistryException error) => error.ErrorCode / 100 == 404;
+    private static bool IsNotFound(RegistryException error) => error.ErrorCode / 100 == 404;
 
     /// <summary>A schema is incompatible or invalid. Every node gets this result.</summary>
-    private static bool IsRejection(RegistryException error) => error.ErrorCode == 409 || error.ErrorCode / 100 is 409 or 422;
+    private static bool IsSchemaRejected(RegistryException error) => error.ErrorCode == 409 || error.ErrorCode / 100 is 409 or 422;
 }

@@ -23,7 +23,7 @@ internal static class RowProblems
 
     /// <summary>Reports an expression that has failed, and counts as null.</summary>
     /// <param name="expression">Null if it is not known.</param>
-    public static void Failed(Exception error, object?[] row, Expression? expression)
+    public static void ReportFailure(Exception error, object?[] row, Expression? expression)
     {
         _failure = new Failure(error, row, expression);
         Report(new RowProblem(null, error, row));
@@ -42,14 +42,14 @@ internal static class RowProblems
         }
 
         _failure = null;
-        var cause = new DropCause("an expression cannot be computed", FieldsOf(failure.Expression ?? expression));
+        var cause = new DropCause("an expression cannot be computed", FormatColumnNames(failure.Expression ?? expression));
         return new RowProblem(cause, failure.Error, row);
     }
 
     /// <summary>Reports a row that is left out because an expression has no value for it.</summary>
-    public static void LeftOut(string cause, Expression expression, object?[]? row)
+    public static void ReportDroppedRow(string cause, Expression expression, object?[]? row)
     {
-        var drop = new DropCause(cause, FieldsOf(expression));
+        var drop = new DropCause(cause, FormatColumnNames(expression));
         var failure = TakeFailure(row, expression);
         Report(new RowProblem(drop, failure?.Error, row));
     }
@@ -64,7 +64,7 @@ internal static class RowProblems
     }
 
     /// <summary>The columns that an expression reads, without those that the planner has made up.</summary>
-    private static string? FieldsOf(Expression? expression)
+    private static string? FormatColumnNames(Expression? expression)
     {
         if (expression is null)
         {

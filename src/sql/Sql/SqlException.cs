@@ -1,7 +1,7 @@
 namespace Milena.Sql;
 
 /// <summary>A statement that cannot run. The message is for the user who wrote it.</summary>
-public sealed class SqlException(string message, Exception? inner = null) : Exception(Shortened(message), inner)
+public sealed class SqlException(string message, Exception? inner = null) : Exception(TruncateMessage(message), inner)
 {
     private const int MaxQuotedLength = 1 << 17;
 
@@ -15,5 +15,5 @@ public sealed class SqlException(string message, Exception? inner = null) : Exce
     internal bool IsRetriable { get; init; } = inner is SqlException { IsRetriable: true };
 
     /// <summary>Limits a text that quotes a value or statement, because an error must be sent even if no memory can be reserved.</summary>
-    internal static string Shortened(string text) => text is { Length: > MaxQuotedLength } ? $"{CodePoints.Part(text, 0, MaxQuotedLength)}…" : text;
+    internal static string TruncateMessage(string text) => text is { Length: > MaxQuotedLength } ? $"{CodePoints.Substring(text, 0, MaxQuotedLength)}…" : text;
 }

@@ -11,7 +11,7 @@ internal static class PgArithmetic
     public static Func<object, object, object?>? Find(string sign, SqlType type) => PgTypes.RankOf(type) switch
     {
         < 0 => null,
-        < NumericRank => OfIntegers(sign[0], type),
+        < NumericRank => CreateIntegerOperation(sign[0], type),
         NumericRank => sign switch
         {
             "+" => PgNumbers.Add,
@@ -21,12 +21,12 @@ internal static class PgArithmetic
             _ => PgNumbers.Remainder,
         },
         _ when sign == "%" => null,
-        RealRank => (x, y) => PgCasts.Real(Calculate(sign[0], (double)x, (double)y)),
-        _ => (x, y) => Calculate(sign[0], (double)x, (double)y),
+        RealRank => (x, y) => PgCasts.RoundToReal(CalculateDouble(sign[0], (double)x, (double)y)),
+        _ => (x, y) => CalculateDouble(sign[0], (double)x, (double)y),
     };
 
     /// <exception cref="SqlException">Finite numbers gave an infinite result.</exception>
-    public static double Checked(double result, double left, double right = 0)
+    public static double CheckOverflow(double result, double left, double right = 0)
     {
         if (double.IsInfinity(result) && double.IsFinite(left) && double.IsFinite(right))
         {
@@ -36,7 +36,7 @@ internal static class PgArithmetic
         return result;
     }
 
-    private static Func<object, object, object?> OfIntegers(char sign, SqlType type)
+    private static Func<object, object, object?> CreateIntegerOperation(char sign, SqlType type)
     {
         var isLong = type == SqlType.Bigint;
         var isShort = type == PgTypes.Smallint;
@@ -44,7 +44,7 @@ internal static class PgArithmetic
         {
             try
             {
-                var result = CalculateInteger(sign, PgCasts.Long(left), PgCasts.Long(right));
+                var result = CalculateInteger(sign, PgCasts.ToInt64(left), PgCasts.ToInt64(right));
                 if (isLong)
                 {
                     return result;
@@ -56,7 +56,7 @@ internal static class PgArithmetic
             }
             catch (OverflowException)
             {
-                throw PgCasts.OutOfRange(type);
+                throw PgCasts.CreateOutOfRangeError(type);
             }
         };
     }
@@ -71,7 +71,7 @@ internal static class PgArithmetic
         _ => y == -1 ? 0 : x % y,
     };
 
-    private static double Calculate(char sign, double x, double y)
+    private static double CalculateDouble(char sign, double x, double y)
     {
         if (sign == '/' && y == 0 && !double.IsNaN(x))
         {
@@ -85,6 +85,6 @@ internal static class PgArithmetic
             '*' => x * y,
             _ => x / y,
         };
-        return Checked(result, x, y);
+        return CheckOverflow(result, x, y);
     }
 }

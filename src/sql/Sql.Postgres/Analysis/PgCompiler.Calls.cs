@@ -10,22 +10,22 @@ internal sealed partial class PgCompiler
 {
     /// <summary>Compiles the call of a function that returns rows.</summary>
     /// <returns>The type is that of one row's value. The value is an <c>IEnumerable&lt;object?&gt;</c>, or null for no rows.</returns>
-    public Compiled Table(Call call)
+    public Compiled CompileTableFunction(Call call)
     {
         var arguments = call.Arguments.Select(Compile).ToArray();
-        if (Apply(call.Name, arguments) is not { } rows)
+        if (TryCompileOverload(call.Name, arguments) is not { } rows)
         {
-            throw NoFunction(call.Name, arguments);
+            throw CreateUndefinedFunctionError(call.Name, arguments);
         }
 
         return rows;
     }
 
     /// <summary>The error for a call that fits no function.</summary>
-    public static SqlException NoFunction(string name, IEnumerable<Compiled> arguments) =>
-        SqlError.Of(SqlError.UndefinedFunction, $"function {name.ToLowerInvariant()}({string.Join(", ", arguments.Select(Shown))}) does not exist");
+    public static SqlException CreateUndefinedFunctionError(string name, IEnumerable<Compiled> arguments) =>
+        SqlError.Of(SqlError.UndefinedFunction, $"function {name.ToLowerInvariant()}({string.Join(", ", arguments.Select(GetDisplayType))}) does not exist");
 
-    private Compiled Call(Call call)
+    private Compiled CompileCall(Call call)
     {
         var name = call.Name.ToLowerInvariant();
         if (call.Over is not null)
@@ -48,27 +48,27 @@ internal sealed partial class PgCompiler
             throw SqlError.Of(SqlError.FeatureNotSupported, $"the set-returning function {name} is not allowed here");
         }
 
-        Compiled[] arguments = [.. call.Arguments.Select(Operand)];
+        Compiled[] arguments = [.. call.Arguments.Select(CompileOperand)];
         return (call.Name, arguments) switch
         {
-            ("COALESCE", [_, ..]) => Coalesce(arguments),
-            ("GREATEST" or "LEAST", [_, ..]) => Extreme(call.Name, arguments),
-            ("NULLIF", [var value, var other]) => NullIf(value, other),
-            ("MOD", [var left, var right]) => Operator("%", left, right),
+            ("COALESCE", [_, ..]) => CompileCoalesce(arguments),
+            ("GREATEST" or "LEAST", [_, ..]) => CompileGreatestOrLeast(call.Name, arguments),
+            ("NULLIF", [var value, var other]) => CompileNullIf(value, other),
+            ("MOD", [var left, var right]) => CompileOperator("%", left, right),
             ("PG_TYPEOF", [var value]) => CompilePgTypeOf(value),
-            _ when PgFunctions.All.Has(call.Name) => Apply(call.Name, arguments) ?? throw NoFunction(call.Name, arguments),
-            (_, [var value]) when PgTypes.Find(name) is { } type && !PgTypes.IsAbsent(type) => Cast(value, type),
-            _ => Other(call.Name, arguments),
+            _ when PgFunctions.All.Has(call.Name) => TryCompileOverload(call.Name, arguments) ?? throw CreateUndefinedFunctionError(call.Name, arguments),
+            (_, [var value]) when PgTypes.Find(name) is { } type && !PgTypes.IsAbsent(type) => CastTo(value, type),
+            _ => CompileKsqlCall(call.Name, arguments),
         };
     }
 
     private Compiled CompilePgTypeOf(Compiled value) =>
-        Constant(PgTypes.RegType, context.Catalog.OidOf(PgTypes.RegType, PgTypes.NameOf(Settled(value).Type!)));
+        CreateConstant(PgTypes.RegType, context.Catalog.OidOf(PgTypes.RegType, PgTypes.NameOf(CastUntypedToText(value).Type!)));
 
-    private Compiled Coalesce(Compiled[] arguments)
+    private Compiled CompileCoalesce(Compiled[] arguments)
     {
         var (type, values) = Unify(arguments, "COALESCE");
-        return Of(type, values, row =>
+        return CreateExpression(type, values, row =>
         {
             object? value = null;
             for (var i = 0; i < values.Length && value is null; i++)
@@ -80,12 +80,12 @@ internal sealed partial class PgCompiler
         });
     }
 
-    private Compiled Extreme(string name, Compiled[] arguments)
+    private Compiled CompileGreatestOrLeast(string name, Compiled[] arguments)
     {
         var (type, values) = Unify(arguments, name);
         var sign = name == "LEAST" ? "<" : ">";
-        var isBetter = Operator(sign, Slot(type, 0), Slot(type, 1));
-        return Of(type, values, row =>
+        var isBetter = CompileOperator(sign, CreateSlot(type, 0), CreateSlot(type, 1));
+        return CreateExpression(type, values, row =>
         {
             object? best = null;
             foreach (var value in values)
@@ -101,25 +101,25 @@ internal sealed partial class PgCompiler
         });
     }
 
-    private Compiled NullIf(Compiled value, Compiled other)
+    private Compiled CompileNullIf(Compiled value, Compiled other)
     {
         if (value.IsUntyped)
         {
-            value = Cast(value, TypeOf(value, other)!);
+            value = CastTo(value, FindCommonType(value, other)!);
         }
 
         // The result has the type of the comparison, unless both are integers or texts.
         var type = value.Type!;
-        if (TypeOf(value, other) is { } common
+        if (FindCommonType(value, other) is { } common
             && PgTypes.RankOf(common) >= PgArithmetic.NumericRank
             && value.Type != PgTypes.Real)
         {
             type = common;
         }
 
-        value = Cast(value, type);
-        var isEqual = Test("=", value, other);
-        return Of(type, [value, other], row =>
+        value = CastTo(value, type);
+        var isEqual = CompileOperandTest("=", value, other);
+        return CreateExpression(type, [value, other], row =>
         {
             var operand = value.Evaluate(row);
             return isEqual(operand, row) is true ? null : operand;
@@ -127,14 +127,14 @@ internal sealed partial class PgCompiler
     }
 
     /// <summary>Calls a function of ksqlDB or of a user. Such a function has its own meaning, and its own types.</summary>
-    private Compiled Other(string name, Compiled[] arguments)
+    private Compiled CompileKsqlCall(string name, Compiled[] arguments)
     {
-        if (others is null || !others.Has(name) || others.HasTable(name) || others.HasAggregate(name))
+        if (others is null || !others.Has(name) || others.HasTableFunction(name) || others.HasAggregate(name))
         {
-            throw NoFunction(name, arguments);
+            throw CreateUndefinedFunctionError(name, arguments);
         }
 
-        var ksqlArguments = System.Array.ConvertAll(arguments, ForKsql);
+        var ksqlArguments = System.Array.ConvertAll(arguments, CastToKsqlType);
         try
         {
             var (function, parameters, result) = others.Find(name, [.. ksqlArguments.Select(argument => argument.Type)]);
@@ -147,15 +147,15 @@ internal sealed partial class PgCompiler
             }
 
             var wholeRow = new Compiled(null, row => row);
-            return Strict(result, wholeRow, row => ExpressionCompiler.Invoke(function, result, ksqlArguments, (object?[])row));
+            return CreateStrictCall(result, wholeRow, row => ExpressionCompiler.Invoke(function, result, ksqlArguments, (object?[])row));
         }
         catch (SqlException e) when (e.State is null)
         {
-            throw NoFunction(name, arguments);
+            throw CreateUndefinedFunctionError(name, arguments);
         }
     }
 
-    private Compiled ForKsql(Compiled value)
+    private Compiled CastToKsqlType(Compiled value)
     {
         if (value.Type is not { } type)
         {
@@ -165,33 +165,33 @@ internal sealed partial class PgCompiler
         var isStringInKsql = PgTypes.IsText(type) || PgTypes.IsJson(type) || type == PgTypes.Uuid;
         if (value.IsUntyped || isStringInKsql)
         {
-            return Cast(value, SqlType.String);
+            return CastTo(value, SqlType.String);
         }
 
         if (type == PgTypes.Smallint)
         {
-            return Cast(value, SqlType.Integer);
+            return CastTo(value, SqlType.Integer);
         }
 
         if (type == PgTypes.Numeric && value.IsConstant && value.Evaluate([]) is { } number)
         {
-            return value with { Type = Decimals.TypeOf(number) };
+            return value with { Type = Decimals.InferLiteralType(number) };
         }
 
         if (type == PgTypes.Numeric || type == PgTypes.Real)
         {
-            return Cast(value, SqlType.Double);
+            return CastTo(value, SqlType.Double);
         }
 
         // ksqlDB counts time in milliseconds.
         if (PgTypes.IsTimestamp(type))
         {
-            return Strict(SqlType.Timestamp, value, FloorToMilliseconds);
+            return CreateStrictCall(SqlType.Timestamp, value, FloorToMilliseconds);
         }
 
         if (type == SqlType.Time)
         {
-            return Strict(SqlType.Time, value, time => (int)(PgTimes.MicrosOf(time) / 1000));
+            return CreateStrictCall(SqlType.Time, value, time => (int)(PgTimes.MicrosOf(time) / 1000));
         }
 
         return value;
@@ -208,7 +208,7 @@ internal sealed partial class PgCompiler
     }
 
     /// <returns>Null if no function or operator of this name takes the arguments.</returns>
-    private Compiled? Apply(string name, Compiled[] arguments)
+    private Compiled? TryCompileOverload(string name, Compiled[] arguments)
     {
         var argumentTypes = arguments.Select(argument => argument.IsUntyped ? null : argument.Type);
         if (PgFunctions.All.Find(name, [.. argumentTypes]) is not var (overload, types, result))
@@ -216,7 +216,7 @@ internal sealed partial class PgCompiler
             return null;
         }
 
-        var values = arguments.Select((argument, index) => Cast(argument, types[index])).ToArray();
+        var values = arguments.Select((argument, index) => CastTo(argument, types[index])).ToArray();
 
         // A zero-based vector keeps its own type, so that the function knows its lower bound.
         var callTypes = arguments.Select(
@@ -229,7 +229,7 @@ internal sealed partial class PgCompiler
             return new Compiled(result, InvokeFunction);
         }
 
-        return Of(result, values, row => context.Keep(InvokeFunction(row)));
+        return CreateExpression(result, values, row => context.TrackConstantSize(InvokeFunction(row)));
 
         object? InvokeFunction(object?[] row)
         {
@@ -245,7 +245,7 @@ internal sealed partial class PgCompiler
 
                 if (argumentValues.Length > Sizes.FewValues)
                 {
-                    Sizes.Counted(argumentValues[i], ref bytes);
+                    Sizes.CountAgainstLimit(argumentValues[i], ref bytes);
                 }
             }
 
@@ -258,7 +258,7 @@ internal sealed partial class PgCompiler
             }
             catch (Exception e) when (PgErrors.IsValueError(e))
             {
-                throw PgErrors.Of(e);
+                throw PgErrors.Translate(e);
             }
         }
     }

@@ -11,27 +11,27 @@ internal sealed partial class PgCompiler
     private const string NotDistinct = "IS NOT DISTINCT";
 
     /// <exception cref="SqlException">The types have no such operator.</exception>
-    public Compiled Operator(string sign, Compiled left, Compiled right)
+    public Compiled CompileOperator(string sign, Compiled left, Compiled right)
     {
         // A comparison of rows has an operator for each field, also for nested ones.
         StatementBudget.Step(Sizes.PlanNode);
         if (sign is "=" or "<>" or "<" or "<=" or ">" or ">=" or NotDistinct)
         {
-            return Comparison(sign, left, right);
+            return CompileComparison(sign, left, right);
         }
 
         var isArithmetic = sign is "+" or "-" or "*" or "/" or "%";
-        if (isArithmetic && TypeOf(left, right) is { } type && PgArithmetic.Find(sign, type) is { } calculate)
+        if (isArithmetic && FindCommonType(left, right) is { } type && PgArithmetic.Find(sign, type) is { } calculate)
         {
-            type = PgTypes.Unlimited(type);
-            return Strict(type, Cast(left, type), Cast(right, type), calculate);
+            type = PgTypes.WithoutLimits(type);
+            return CreateStrictCall(type, CastTo(left, type), CastTo(right, type), calculate);
         }
 
-        return Apply(sign, [left, right]) ?? throw NoOperator(sign, left, right);
+        return TryCompileOverload(sign, [left, right]) ?? throw CreateUndefinedOperatorError(sign, left, right);
     }
 
     /// <summary>The type in which two values are compared or calculated with; null if there is none.</summary>
-    public static SqlType? TypeOf(Compiled left, Compiled right)
+    public static SqlType? FindCommonType(Compiled left, Compiled right)
     {
         var first = left.IsUntyped ? null : left.Type;
         var second = right.IsUntyped ? null : right.Type;
@@ -44,31 +44,31 @@ internal sealed partial class PgCompiler
                 return SqlType.String;
             }
 
-            return PgTypes.Unlimited(knownType);
+            return PgTypes.WithoutLimits(knownType);
         }
 
         // A real has too few digits for the other numbers.
-        var type = PgCasts.Common(first, second);
+        var type = PgCasts.FindCommonType(first, second);
         return type == PgTypes.Real && first != second ? SqlType.Double : type;
     }
 
-    private static SqlException NoOperator(string sign, Compiled? left, Compiled right)
+    private static SqlException CreateUndefinedOperatorError(string sign, Compiled? left, Compiled right)
     {
-        var leftType = left is null ? "" : Shown(left) + " ";
+        var leftType = left is null ? "" : GetDisplayType(left) + " ";
         var symbol = sign == NotDistinct ? "=" : sign;
-        return SqlError.Of(SqlError.UndefinedFunction, $"operator does not exist: {leftType}{symbol} {Shown(right)}");
+        return SqlError.Of(SqlError.UndefinedFunction, $"operator does not exist: {leftType}{symbol} {GetDisplayType(right)}");
     }
 
-    private static string Shown(Compiled value) => PgTypes.Display(value.IsUntyped ? null : value.Type);
+    private static string GetDisplayType(Compiled value) => PgTypes.Display(value.IsUntyped ? null : value.Type);
 
     /// <summary>A slot reads one index of an array of operands, which the caller passes instead of a row.</summary>
-    private static Compiled Slot(SqlType? type, int index) => new(type, row => row[index]);
+    private static Compiled CreateSlot(SqlType? type, int index) => new(type, row => row[index]);
 
     /// <summary>A constant needs no slot, and a literal must remain a literal so that its type is inferred.</summary>
-    private static Compiled SlotFor(Compiled value, int index) => value.IsConstant ? value : Slot(value.Type, index);
+    private static Compiled CreateSlotUnlessConstant(Compiled value, int index) => value.IsConstant ? value : CreateSlot(value.Type, index);
 
     /// <param name="decisive">The operand value that short-circuits: true for OR, and false for AND.</param>
-    private static Compiled Logic(bool decisive, params Compiled[] parts) => Of(SqlType.Boolean, parts, row =>
+    private static Compiled CompileAndOr(bool decisive, params Compiled[] parts) => CreateExpression(SqlType.Boolean, parts, row =>
     {
         var result = Box(!decisive);
         foreach (var part in parts)
@@ -88,37 +88,37 @@ internal sealed partial class PgCompiler
         return result;
     });
 
-    private static Compiled Not(Compiled value) => Strict(SqlType.Boolean, value, flag => Box(!(bool)flag));
+    private static Compiled CompileNot(Compiled value) => CreateStrictCall(SqlType.Boolean, value, flag => Box(!(bool)flag));
 
-    private Compiled Unary(Unary unary)
+    private Compiled CompileUnary(Unary unary)
     {
         switch (unary.Operator)
         {
             case "NOT":
-                return Not(Condition(unary.Operand, "NOT"));
+                return CompileNot(Condition(unary.Operand, "NOT"));
             case "IS NOT NULL":
-                return IsNull(unary.Operand, isNull: false);
+                return CompileNullTest(unary.Operand, isNull: false);
             case "IS TRUE" or "IS FALSE":
                 var test = Condition(unary.Operand, unary.Operator);
                 var wanted = unary.Operator == "IS TRUE";
-                return Of(SqlType.Boolean, [test], row => Box(test.Evaluate(row) is bool flag && flag == wanted));
+                return CreateExpression(SqlType.Boolean, [test], row => Box(test.Evaluate(row) is bool flag && flag == wanted));
             default:
                 var value = Compile(unary.Operand);
-                return Apply(unary.Operator, [value]) ?? throw NoOperator(unary.Operator, null, value);
+                return TryCompileOverload(unary.Operator, [value]) ?? throw CreateUndefinedOperatorError(unary.Operator, null, value);
         }
     }
 
-    private Compiled IsNull(Expression expression, bool isNull)
+    private Compiled CompileNullTest(Expression expression, bool isNull)
     {
         var operands = expression is RowOf row ? row.Items : [expression];
         var tests = operands.Select(Compile).Select(CreateTest).ToArray();
-        return tests is [var only] ? only : Logic(decisive: false, tests);
+        return tests is [var only] ? only : CompileAndOr(decisive: false, tests);
 
         Compiled CreateTest(Compiled value) =>
-            Of(SqlType.Boolean, [value], input => Box((value.Evaluate(input) is null) == isNull));
+            CreateExpression(SqlType.Boolean, [value], input => Box((value.Evaluate(input) is null) == isNull));
     }
 
-    private Compiled Binary(Binary binary)
+    private Compiled CompileBinary(Binary binary)
     {
         switch (binary)
         {
@@ -132,44 +132,44 @@ internal sealed partial class PgCompiler
                     first = chain.Left;
                 }
 
-                return Logic(binary.Operator == "OR", [.. parts.Prepend(first).Select(part => Condition(part, binary.Operator))]);
+                return CompileAndOr(binary.Operator == "OR", [.. parts.Prepend(first).Select(part => Condition(part, binary.Operator))]);
             case { Operator: "BETWEEN SYMMETRIC", Right: RowOf bounds }:
-                return Between(binary.Left, bounds.Items[0], bounds.Items[1], isSymmetric: true);
+                return CompileBetween(binary.Left, bounds.Items[0], bounds.Items[1], isSymmetric: true);
             case { Left: RowOf left, Right: RowOf right }:
-                return Rows(binary.Operator, [.. left.Items.Select(Compile)], [.. right.Items.Select(Compile)]);
+                return CompileRowComparison(binary.Operator, [.. left.Items.Select(Compile)], [.. right.Items.Select(Compile)]);
             default:
-                var leftOperand = binary.Right is Literal ? Compile(binary.Left) : Operand(binary.Left);
-                return Operator(binary.Operator, leftOperand, Operand(binary.Right));
+                var leftOperand = binary.Right is Literal ? Compile(binary.Left) : CompileOperand(binary.Left);
+                return CompileOperator(binary.Operator, leftOperand, CompileOperand(binary.Right));
         }
     }
 
-    private Compiled Comparison(string sign, Compiled left, Compiled right)
+    private Compiled CompileComparison(string sign, Compiled left, Compiled right)
     {
         // Row constructors name their fields f1, f2 and so on.
         if (left.Type is StructType { Fields: [("f1", _), ..] } first && right.Type is StructType { Fields: [("f1", _), ..] } second)
         {
-            return Rows(sign, [.. first.Fields.Select((_, at) => Field(left, at))], [.. second.Fields.Select((_, at) => Field(right, at))]);
+            return CompileRowComparison(sign, [.. first.Fields.Select((_, at) => CompileFieldAccess(left, at))], [.. second.Fields.Select((_, at) => CompileFieldAccess(right, at))]);
         }
 
         var isEquality = sign is "=" or "<>" or NotDistinct;
-        var type = TypeOf(left, right);
+        var type = FindCommonType(left, right);
         var lacksOrdering = !isEquality && (type is MapType || type == PgTypes.Jsonb);
         if (type is null || type == PgTypes.Json || lacksOrdering)
         {
-            throw NoOperator(sign, left, right);
+            throw CreateUndefinedOperatorError(sign, left, right);
         }
 
-        left = Comparable(left, type);
-        right = Comparable(right, type);
+        left = CastForComparison(left, type);
+        right = CastForComparison(right, type);
         if (sign == NotDistinct)
         {
-            return Of(SqlType.Boolean, [left, right], row => Box(Values.AreEqual(left.Evaluate(row), right.Evaluate(row))));
+            return CreateExpression(SqlType.Boolean, [left, right], row => Box(Values.AreEqual(left.Evaluate(row), right.Evaluate(row))));
         }
 
         Func<object, object, int> compare = Values.Compare;
         if (type == SqlType.Double || type == PgTypes.Real)
         {
-            compare = (x, y) => Compare((double)x, (double)y);
+            compare = (x, y) => CompareDoubles((double)x, (double)y);
         }
 
         Func<object, object, object?> test = sign switch
@@ -181,29 +181,29 @@ internal sealed partial class PgCompiler
             ">" => (x, y) => Box(compare(x, y) > 0),
             _ => (x, y) => Box(compare(x, y) >= 0),
         };
-        return Strict(SqlType.Boolean, left, right, test);
+        return CreateStrictCall(SqlType.Boolean, left, right, test);
     }
 
     /// <summary>Casts a value for a comparison. The spaces that pad a <c>character(n)</c> do not count.</summary>
-    private Compiled Comparable(Compiled value, SqlType type) => type == PgTypes.Bpchar ? Cast(Cast(value, type), SqlType.String) : Cast(value, type);
+    private Compiled CastForComparison(Compiled value, SqlType type) => type == PgTypes.Bpchar ? CastTo(CastTo(value, type), SqlType.String) : CastTo(value, type);
 
     /// <summary>NaN is the largest number.</summary>
-    private static int Compare(double left, double right) =>
+    private static int CompareDoubles(double left, double right) =>
         double.IsNaN(left) || double.IsNaN(right) ? right.CompareTo(left) : left.CompareTo(right);
 
     /// <summary>Rows are ordered by their first fields that differ.</summary>
-    private Compiled Rows(string sign, Compiled[] left, Compiled[] right)
+    private Compiled CompileRowComparison(string sign, Compiled[] left, Compiled[] right)
     {
-        CheckFields(left.Length, right.Length);
+        CheckSameFieldCount(left.Length, right.Length);
         if (sign is "=" or "<>" or NotDistinct)
         {
-            return Logic(sign == "<>", [.. left.Zip(right, (first, second) => Operator(sign, first, second))]);
+            return CompileAndOr(sign == "<>", [.. left.Zip(right, (first, second) => CompileOperator(sign, first, second))]);
         }
 
-        Compiled[] CompileFieldTests(string fieldSign) => [.. left.Zip(right, (first, second) => Operator(fieldSign, SlotFor(first, 0), SlotFor(second, 1)))];
+        Compiled[] CompileFieldTests(string fieldSign) => [.. left.Zip(right, (first, second) => CompileOperator(fieldSign, CreateSlotUnlessConstant(first, 0), CreateSlotUnlessConstant(second, 1)))];
         var equalityTests = CompileFieldTests("=");
         var tests = CompileFieldTests(sign);
-        return Of(SqlType.Boolean, [.. left, .. right], row =>
+        return CreateExpression(SqlType.Boolean, [.. left, .. right], row =>
         {
             for (var i = 0; ; i++)
             {
@@ -216,7 +216,7 @@ internal sealed partial class PgCompiler
         });
     }
 
-    private static void CheckFields(int left, int right)
+    private static void CheckSameFieldCount(int left, int right)
     {
         if (left != right)
         {
@@ -225,80 +225,80 @@ internal sealed partial class PgCompiler
     }
 
     /// <summary>Compares field by field, so that a literal in a row takes the type of the field that it meets.</summary>
-    private Compiled RowIn(RowOf subject, List<RowOf> rows)
+    private Compiled CompileRowIn(RowOf subject, List<RowOf> rows)
     {
-        rows.ForEach(row => CheckFields(subject.Items.Count, row.Items.Count));
+        rows.ForEach(row => CheckSameFieldCount(subject.Items.Count, row.Items.Count));
         Compiled[] fields = [.. subject.Items.Select(Compile)];
-        var tests = rows.ConvertAll(row => row.Items.Select((item, at) => Test("=", fields[at], Compile(item))).ToArray());
+        var tests = rows.ConvertAll(row => row.Items.Select((item, at) => CompileOperandTest("=", fields[at], Compile(item))).ToArray());
         return new Compiled(SqlType.Boolean, row =>
         {
             var operands = System.Array.ConvertAll(fields, field => field.Evaluate(row));
             var rowMatches = tests.Select(
-                fieldTests => Decide(decisive: false, fieldTests.Select((test, index) => test(operands[index], row))));
-            return Decide(decisive: true, rowMatches);
+                fieldTests => EvaluateAndOr(decisive: false, fieldTests.Select((test, index) => test(operands[index], row))));
+            return EvaluateAndOr(decisive: true, rowMatches);
         });
     }
 
     /// <summary>Compares a value that was evaluated once for several comparisons with an expression of the row.</summary>
-    private Func<object?, object?[], object?> Test(string sign, Compiled value, Compiled other)
+    private Func<object?, object?[], object?> CompileOperandTest(string sign, Compiled value, Compiled other)
     {
-        var test = Operator(sign, SlotFor(value, 0), SlotFor(other, 1));
+        var test = CompileOperator(sign, CreateSlotUnlessConstant(value, 0), CreateSlotUnlessConstant(other, 1));
         return (operand, row) => test.Evaluate([operand, other.IsConstant ? null : other.Evaluate(row)]);
     }
 
-    private Compiled Between(Expression subject, Expression from, Expression to, bool isSymmetric)
+    private Compiled CompileBetween(Expression subject, Expression from, Expression to, bool isSymmetric)
     {
-        Compiled[] parts = [Compile(subject), Operand(from), Operand(to)];
+        Compiled[] parts = [Compile(subject), CompileOperand(from), CompileOperand(to)];
         var canEvaluateTwice = subject is ColumnReference || parts[0].IsConstant;
         if (!isSymmetric && canEvaluateTwice)
         {
             return CompileRangeTest(parts[0], low: parts[1], high: parts[2]);
         }
 
-        var slots = parts.Select(SlotFor).ToArray();
+        var slots = parts.Select(CreateSlotUnlessConstant).ToArray();
         var test = CompileRangeTest(slots[0], low: slots[1], high: slots[2]);
         if (isSymmetric)
         {
-            test = Logic(decisive: true, test, CompileRangeTest(slots[0], low: slots[2], high: slots[1]));
+            test = CompileAndOr(decisive: true, test, CompileRangeTest(slots[0], low: slots[2], high: slots[1]));
         }
 
-        return Of(SqlType.Boolean, parts, row => test.Evaluate(System.Array.ConvertAll(parts, part => part.Evaluate(row))));
+        return CreateExpression(SqlType.Boolean, parts, row => test.Evaluate(System.Array.ConvertAll(parts, part => part.Evaluate(row))));
     }
 
     private Compiled CompileRangeTest(Compiled value, Compiled low, Compiled high) =>
-        Logic(decisive: false, Operator(">=", value, low), Operator("<=", value, high));
+        CompileAndOr(decisive: false, CompileOperator(">=", value, low), CompileOperator("<=", value, high));
 
-    private Compiled In(Compiled value, Compiled[] items)
+    private Compiled CompileIn(Compiled value, Compiled[] items)
     {
         if (value.Type is not StructType && items.All(item => item.IsConstant))
         {
-            var comparisonTypes = items.Select(item => TypeOf(value, item)).Distinct().ToList();
+            var comparisonTypes = items.Select(item => FindCommonType(value, item)).Distinct().ToList();
             if (comparisonTypes is [{ } type] && type != PgTypes.Json)
             {
-                return Among(Comparable(value, type), Array([.. items.Select(item => Comparable(item, type))]));
+                return CompileSetLookup(CastForComparison(value, type), CompileArray([.. items.Select(item => CastForComparison(item, type))]));
             }
         }
 
-        var tests = System.Array.ConvertAll(items, item => Test("=", value, item));
-        return Of(SqlType.Boolean, [value, .. items], row =>
+        var tests = System.Array.ConvertAll(items, item => CompileOperandTest("=", value, item));
+        return CreateExpression(SqlType.Boolean, [value, .. items], row =>
         {
             var operand = value.Evaluate(row);
-            return Decide(decisive: true, tests.Select(test => test(operand, row)));
+            return EvaluateAndOr(decisive: true, tests.Select(test => test(operand, row)));
         });
     }
 
     /// <summary>Looks a value up in a constant array of the same type.</summary>
-    private static Compiled Among(Compiled value, Compiled array)
+    private static Compiled CompileSetLookup(Compiled value, Compiled array)
     {
         var guard = new CallGuard(Growth.None);
         var lazySet = new Lazy<HashSet<SqlKey>?>(() =>
         {
             var items = array.Evaluate([]) as IList;
-            guard.KeepBytes(3L * Sizes.Entry * (items?.Count ?? 0));
+            guard.ReserveResultBytes(3L * Sizes.Entry * (items?.Count ?? 0));
             return items?.Cast<object?>().Select(item => new SqlKey([item])).ToHashSet();
         });
         var nullKey = new SqlKey([null]);
-        return Of(SqlType.Boolean, [value], row =>
+        return CreateExpression(SqlType.Boolean, [value], row =>
         {
             if (lazySet.Value is not { } set)
             {
@@ -325,7 +325,7 @@ internal sealed partial class PgCompiler
         });
     }
 
-    private static object? Decide(bool decisive, IEnumerable<object?> values)
+    private static object? EvaluateAndOr(bool decisive, IEnumerable<object?> values)
     {
         var result = Box(!decisive);
         foreach (var value in values)
@@ -344,19 +344,19 @@ internal sealed partial class PgCompiler
         return result;
     }
 
-    private Compiled Quantified(Quantified quantified)
+    private Compiled CompileAnyOrAll(Quantified quantified)
     {
         var value = Compile(quantified.Value);
         var array = Compile(quantified.Array);
         if (array.IsUntyped)
         {
-            array = Cast(array, new ArrayType(PgTypes.Unlimited(Settled(value).Type!)));
+            array = CastTo(array, new ArrayType(PgTypes.WithoutLimits(CastUntypedToText(value).Type!)));
         }
 
         var itemType = PgTypes.ItemOf(array.Type)
             ?? throw SqlError.Of(SqlError.WrongObjectType, "ANY and ALL take an array or a subquery in their parentheses");
-        var item = Slot(itemType, 1);
-        var test = Operator(quantified.Operator, SlotFor(value, 0), item);
+        var item = CreateSlot(itemType, 1);
+        var test = CompileOperator(quantified.Operator, CreateSlotUnlessConstant(value, 0), item);
         if (test.Type != SqlType.Boolean)
         {
             throw SqlError.Of(SqlError.WrongObjectType, "ANY and ALL need a comparison before them, such as = or <");
@@ -365,13 +365,13 @@ internal sealed partial class PgCompiler
         // "= ANY" means IN, and "<> ALL" means NOT IN.
         var isMembershipTest = quantified is { Operator: "=", IsAll: false } or { Operator: "<>", IsAll: true };
         var canUseSet = array.IsConstant && isMembershipTest && value.Type is not StructType;
-        if (canUseSet && TypeOf(value, item) is { } type && type != PgTypes.Bpchar)
+        if (canUseSet && FindCommonType(value, item) is { } type && type != PgTypes.Bpchar)
         {
-            var isMember = Among(Cast(value, type), Cast(array, new ArrayType(type)));
-            return quantified.IsAll ? Not(isMember) : isMember;
+            var isMember = CompileSetLookup(CastTo(value, type), CastTo(array, new ArrayType(type)));
+            return quantified.IsAll ? CompileNot(isMember) : isMember;
         }
 
-        return Of(SqlType.Boolean, [value, array], row =>
+        return CreateExpression(SqlType.Boolean, [value, array], row =>
         {
             if (array.Evaluate(row) is not IList items)
             {
@@ -380,7 +380,7 @@ internal sealed partial class PgCompiler
 
             var operand = value.Evaluate(row);
             var results = items.Cast<object?>().Select(entry => test.Evaluate([operand, entry]));
-            return Decide(decisive: !quantified.IsAll, results);
+            return EvaluateAndOr(decisive: !quantified.IsAll, results);
         });
     }
 }

@@ -27,27 +27,27 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
 
         return expression switch
         {
-            Literal literal => Literal(literal.Value),
-            Parameter parameter => Parameter(parameter.Number),
-            ColumnReference reference => Column(reference),
-            Unary unary => Unary(unary),
-            Binary binary => Binary(binary),
-            Between between => Between(between.Value, between.Low, between.High, isSymmetric: false),
-            In { Value: RowOf row } @in when @in.Values.All(value => value is RowOf) => RowIn(row, [.. @in.Values.Cast<RowOf>()]),
-            In @in => In(Compile(@in.Value), [.. @in.Values.Select(Operand)]),
-            Quantified any => Quantified(any),
-            IsNull isNull => IsNull(isNull.Value, isNull: true),
-            Case @case => Case(@case),
-            Cast cast => Cast(cast),
-            Subscript subscript => Subscript(subscript),
-            Slice slice => Slice(slice),
-            Field field => Field(Compile(field.Value), field.Name),
-            ArrayOf array => Array([.. array.Items.Select(Compile)]),
-            RowOf row => Row([.. row.Items.Select((item, index) => ($"f{index + 1}", item))]),
-            StructOf fields => Row(fields.Fields),
-            Call call => Call(call),
+            Literal literal => CompileLiteral(literal.Value),
+            Parameter parameter => CompileParameter(parameter.Number),
+            ColumnReference reference => CompileColumn(reference),
+            Unary unary => CompileUnary(unary),
+            Binary binary => CompileBinary(binary),
+            Between between => CompileBetween(between.Value, between.Low, between.High, isSymmetric: false),
+            In { Value: RowOf row } @in when @in.Values.All(value => value is RowOf) => CompileRowIn(row, [.. @in.Values.Cast<RowOf>()]),
+            In @in => CompileIn(Compile(@in.Value), [.. @in.Values.Select(CompileOperand)]),
+            Quantified any => CompileAnyOrAll(any),
+            IsNull isNull => CompileNullTest(isNull.Value, isNull: true),
+            Case @case => CompileCase(@case),
+            Cast cast => CompileCast(cast),
+            Subscript subscript => CompileSubscript(subscript),
+            Slice slice => CompileSlice(slice),
+            Field field => CompileFieldAccess(Compile(field.Value), field.Name),
+            ArrayOf array => CompileArray([.. array.Items.Select(Compile)]),
+            RowOf row => CompileRow([.. row.Items.Select((item, index) => ($"f{index + 1}", item))]),
+            StructOf fields => CompileRow(fields.Fields),
+            Call call => CompileCall(call),
             Computed computed => computed.Compile([.. computed.Arguments.Select(Compile)]),
-            Star => Literal(1),
+            Star => CompileLiteral(1),
             _ => throw SqlError.Of(SqlError.FeatureNotSupported, "a subquery is not supported here"),
         };
     }
@@ -63,14 +63,14 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
             throw SqlError.Of(SqlError.DatatypeMismatch, $"{place} needs a boolean, and this value has the type {PgTypes.Display(value.Type)}");
         }
 
-        return Cast(value, SqlType.Boolean);
+        return CastTo(value, SqlType.Boolean);
     }
 
     /// <summary>Casts as <c>::</c> does.</summary>
     /// <exception cref="SqlException">There is no such cast, or a literal is no value of the type.</exception>
-    public Compiled Cast(Compiled value, SqlType type)
+    public Compiled CastTo(Compiled value, SqlType type)
     {
-        value = value.Typed?.Invoke(PgTypes.Unlimited(type)) ?? value;
+        value = value.Typed?.Invoke(PgTypes.WithoutLimits(type)) ?? value;
         var cast = value.Type is null ? PgCasts.Same : GetCastFunction(value.Type, type);
         if (cast == PgCasts.Same)
         {
@@ -79,7 +79,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
 
         var scalarType = PgTypes.ItemOf(type) ?? type;
         var growth = scalarType == PgTypes.Interval ? Growth.Parsing : Growth.Usual;
-        return Strict(type, value, CallGuard.Around(value.Type, cast, growth));
+        return CreateStrictCall(type, value, CallGuard.GuardConversion(value.Type, cast, growth));
     }
 
     /// <summary>Casts as storing in a column does.</summary>
@@ -92,7 +92,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
                 SqlError.DatatypeMismatch, $"type {PgTypes.Display(type)} is needed, but the expression is of type {PgTypes.Display(value.Type)}");
         }
 
-        return Cast(value, type);
+        return CastTo(value, type);
     }
 
     /// <summary>Casts values to the one type that they need as the branches of a CASE or UNION.</summary>
@@ -105,12 +105,12 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         // Drop the type's limits so that an untyped literal, other than NULL, keeps all its digits.
         if (values.Any(value => value is { IsUntyped: true, Type: not null }))
         {
-            type = PgTypes.Unlimited(type);
+            type = PgTypes.WithoutLimits(type);
         }
 
-        return (type, [.. values.Select(value => Cast(value, type))]);
+        return (type, [.. values.Select(value => CastTo(value, type))]);
 
-        SqlType GetCommonType(SqlType left, SqlType right) => PgCasts.Common(left, right)
+        SqlType GetCommonType(SqlType left, SqlType right) => PgCasts.FindCommonType(left, right)
             ?? throw SqlError.Of(
                 SqlError.DatatypeMismatch,
                 $"{place} needs one type, and has {PgTypes.Display(left)} and {PgTypes.Display(right)}; cast one of them");
@@ -125,7 +125,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
 
         if (PgTypes.IsAbsent(to))
         {
-            throw PgText.Absent(to);
+            throw PgText.CreateUnsupportedTypeError(to);
         }
 
         throw SqlError.Of(SqlError.CannotCoerce, $"cannot cast type {PgTypes.Display(from)} to {PgTypes.Display(to)}");
@@ -133,12 +133,12 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
 
     private static object Box(bool flag) => flag ? True : False;
 
-    private static Compiled Constant(SqlType? type, object? value) => new(type, _ => value) { IsConstant = true };
+    private static Compiled CreateConstant(SqlType? type, object? value) => new(type, _ => value) { IsConstant = true };
 
     /// <summary>
     /// An expression of several parts. If all are constant, it is evaluated once, and only when it is needed: a CASE may never come to its error.
     /// </summary>
-    private static Compiled Of(SqlType type, IEnumerable<Compiled> parts, Func<object?[], object?> evaluate)
+    private static Compiled CreateExpression(SqlType type, IEnumerable<Compiled> parts, Func<object?[], object?> evaluate)
     {
         if (!parts.All(part => part.IsConstant))
         {
@@ -150,10 +150,10 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     }
 
     /// <summary>A function of one value that is null for null.</summary>
-    private static Compiled Strict(SqlType type, Compiled value, Func<object, object?> map)
+    private static Compiled CreateStrictCall(SqlType type, Compiled value, Func<object, object?> map)
     {
         var evaluate = value.Evaluate;
-        return Of(type, [value], row =>
+        return CreateExpression(type, [value], row =>
         {
             try
             {
@@ -161,17 +161,17 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
             }
             catch (Exception e) when (PgErrors.IsValueError(e))
             {
-                throw PgErrors.Of(e);
+                throw PgErrors.Translate(e);
             }
         });
     }
 
     /// <summary>A function of two values that is null if one of them is.</summary>
-    private static Compiled Strict(SqlType type, Compiled left, Compiled right, Func<object, object, object?> map)
+    private static Compiled CreateStrictCall(SqlType type, Compiled left, Compiled right, Func<object, object, object?> map)
     {
         var first = left.Evaluate;
         var second = right.Evaluate;
-        return Of(type, [left, right], row =>
+        return CreateExpression(type, [left, right], row =>
         {
             try
             {
@@ -179,20 +179,20 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
             }
             catch (Exception e) when (PgErrors.IsValueError(e))
             {
-                throw PgErrors.Of(e);
+                throw PgErrors.Translate(e);
             }
         });
     }
 
-    private Compiled Literal(object? value) => value switch
+    private Compiled CompileLiteral(object? value) => value switch
     {
-        null => Constant(null, null) with { Typed = type => Constant(type, null) },
-        string text => Constant(SqlType.String, text) with { Typed = type => CompileTypedLiteral(text, type) },
-        bool => Constant(SqlType.Boolean, value),
-        int => Constant(SqlType.Integer, value),
-        long => Constant(SqlType.Bigint, value),
-        double => Constant(SqlType.Double, value),
-        _ => Constant(PgTypes.Numeric, value),
+        null => CreateConstant(null, null) with { Typed = type => CreateConstant(type, null) },
+        string text => CreateConstant(SqlType.String, text) with { Typed = type => CompileTypedLiteral(text, type) },
+        bool => CreateConstant(SqlType.Boolean, value),
+        int => CreateConstant(SqlType.Integer, value),
+        long => CreateConstant(SqlType.Bigint, value),
+        double => CreateConstant(SqlType.Double, value),
+        _ => CreateConstant(PgTypes.Numeric, value),
     };
 
     private Compiled CompileTypedLiteral(string text, SqlType type)
@@ -201,13 +201,13 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         // null, and a comparison with one never evaluates the literal.
         if (PgTypes.IsAbsent(type))
         {
-            return new Compiled(type, _ => Read(text, type));
+            return new Compiled(type, _ => ParseLiteral(text, type));
         }
 
-        return Constant(type, Read(text, type));
+        return CreateConstant(type, ParseLiteral(text, type));
     }
 
-    private object Read(string text, SqlType type)
+    private object ParseLiteral(string text, SqlType type)
     {
         try
         {
@@ -215,26 +215,26 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         }
         catch (Exception e) when (PgErrors.IsValueError(e))
         {
-            throw PgErrors.Of(e);
+            throw PgErrors.Translate(e);
         }
     }
 
-    private Compiled Parameter(int number)
+    private Compiled CompileParameter(int number)
     {
         var knownType = context.Parameters.TypeOf(number);
         var value = context.Parameters.ValueOf(number);
         if (knownType is not null)
         {
-            return Constant(knownType, value);
+            return CreateConstant(knownType, value);
         }
 
-        return Constant(SqlType.String, value) with
+        return CreateConstant(SqlType.String, value) with
         {
-            Typed = type => Cast(Constant(context.Parameters.Infer(number, PgTypes.Unlimited(type)), value), type),
+            Typed = type => CastTo(CreateConstant(context.Parameters.Infer(number, PgTypes.WithoutLimits(type)), value), type),
         };
     }
 
-    private Compiled Column(ColumnReference reference)
+    private Compiled CompileColumn(ColumnReference reference)
     {
         var found = Enumerable.Range(0, scope.Columns.Count).Where(at => scope.Columns[at].IsNamedBy(reference)).ToList();
         if (found is [var index])
@@ -244,27 +244,27 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
 
         if (scope.Columns.Count == 0)
         {
-            throw WithQuoteAdvice(reference);
+            throw CreateErrorWithQuoteHint(reference);
         }
 
-        throw Unresolved(scope, reference);
+        throw CreateUnresolvedColumnError(scope, reference);
     }
 
     /// <summary>Compiles an expression where an unknown column may be a string in the wrong kind of quotes.</summary>
-    private Compiled Operand(Expression expression)
+    private Compiled CompileOperand(Expression expression)
     {
         if (expression is ColumnReference reference && !scope.Columns.Any(column => column.IsNamedBy(reference)))
         {
-            throw WithQuoteAdvice(reference);
+            throw CreateErrorWithQuoteHint(reference);
         }
 
         return Compile(expression);
     }
 
     /// <summary>Other dialects write strings in double quotes. The syntax tree drops quotes, so this searches the statement's text.</summary>
-    private SqlException WithQuoteAdvice(ColumnReference reference)
+    private SqlException CreateErrorWithQuoteHint(ColumnReference reference)
     {
-        var error = Unresolved(scope, reference);
+        var error = CreateUnresolvedColumnError(scope, reference);
         var name = reference.Name;
         var isQuoted = name.Any(char.IsUpper)
             || context.Session.Query.Contains($"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"", StringComparison.Ordinal);
@@ -283,7 +283,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     }
 
     /// <summary>The error for a name that stands for no column, or for several.</summary>
-    public static SqlException Unresolved(Scope scope, ColumnReference reference)
+    public static SqlException CreateUnresolvedColumnError(Scope scope, ColumnReference reference)
     {
         var columns = scope.Columns.Where(column => reference.Source is null || column.Source == reference.Source).ToList();
         if (columns.Exists(column => column.Name == reference.Name))
@@ -298,21 +298,21 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
 
         var similar = columns.Find(column => column.Name.Equals(reference.Name, StringComparison.OrdinalIgnoreCase));
         var name = reference.Source is null ? $"\"{reference}\"" : reference.ToString();
-        var hint = similar is null ? "" : $"; perhaps you meant {PgNames.Quoted(similar.Name)}";
+        var hint = similar is null ? "" : $"; perhaps you meant {PgNames.QuoteIfNeeded(similar.Name)}";
         return SqlError.Of(SqlError.UndefinedColumn, $"column {name} does not exist{hint}");
     }
 
-    private Compiled Cast(Cast cast)
+    private Compiled CompileCast(Cast cast)
     {
         Compiled value;
         if (cast is { Value: ArrayOf items, Type: ArrayType array } && !items.Items.Any(item => item is ArrayOf))
         {
             // The items of a constructor take the type of the cast, so that an empty array has one.
-            value = Array([.. items.Items.Select(item => Cast(Compile(item), array.Item))], array.Item);
+            value = CompileArray([.. items.Items.Select(item => CastTo(Compile(item), array.Item))], array.Item);
         }
         else
         {
-            value = Cast(Compile(cast.Value), cast.Type);
+            value = CastTo(Compile(cast.Value), cast.Type);
         }
 
         if (cast.Modifier is not { } size)
@@ -323,7 +323,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         var type = PgTypes.ItemOf(cast.Type) ?? cast.Type;
         var limitScalar = CreateTypeModifier(type, size);
         var limit = type == cast.Type ? limitScalar : LimitItems;
-        return Strict(cast.Type, value, CallGuard.Around(cast.Type, limit, Growth.Copy));
+        return CreateStrictCall(cast.Type, value, CallGuard.GuardConversion(cast.Type, limit, Growth.Copy));
 
         object LimitItems(object list) =>
             ((IList)list).Cast<object?>().Select(item => item is null ? null : limitScalar(item)).ToList();
@@ -334,12 +334,12 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     {
         if (type == PgTypes.Varchar)
         {
-            return text => CodePoints.Part((string)text, 0, size);
+            return text => CodePoints.Substring((string)text, 0, size);
         }
 
         if (type == PgTypes.Bpchar)
         {
-            return text => Padded((string)text, size);
+            return text => PadToLength((string)text, size);
         }
 
         if (type == PgTypes.Interval)
@@ -349,25 +349,25 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
 
         if (type == SqlType.Time)
         {
-            return time => PgTimes.Time(PgTimes.Round(PgTimes.MicrosOf(time), size));
+            return time => PgTimes.BoxTime(PgTimes.Round(PgTimes.MicrosOf(time), size));
         }
 
-        return time => PgTimes.Timestamp(PgTimes.Round(PgTimes.MicrosOf(time), size));
+        return time => PgTimes.BoxTimestamp(PgTimes.Round(PgTimes.MicrosOf(time), size));
     }
 
-    private static string Padded(string text, int length)
+    private static string PadToLength(string text, int length)
     {
         CallGuard.Reserve(3L * sizeof(char) * length);
-        return CodePoints.Part(text + new string(' ', length), 0, length);
+        return CodePoints.Substring(text + new string(' ', length), 0, length);
     }
 
-    private Compiled Case(Case @case)
+    private Compiled CompileCase(Case @case)
     {
-        var subject = @case.Value is null ? null : Settled(Compile(@case.Value));
-        var whens = @case.Cases.Select(entry => subject is null ? Condition(entry.When, "CASE/WHEN") : Operand(entry.When)).ToArray();
-        var tests = subject is null ? null : System.Array.ConvertAll(whens, when => Test("=", subject, when));
-        var (type, results) = Unify([.. @case.Cases.Select(entry => Operand(entry.Then)), Operand(@case.Else ?? new Literal(null))], "CASE");
-        return Of(type, [.. whens, .. results, subject ?? whens[0]], row =>
+        var subject = @case.Value is null ? null : CastUntypedToText(Compile(@case.Value));
+        var whens = @case.Cases.Select(entry => subject is null ? Condition(entry.When, "CASE/WHEN") : CompileOperand(entry.When)).ToArray();
+        var tests = subject is null ? null : System.Array.ConvertAll(whens, when => CompileOperandTest("=", subject, when));
+        var (type, results) = Unify([.. @case.Cases.Select(entry => CompileOperand(entry.Then)), CompileOperand(@case.Else ?? new Literal(null))], "CASE");
+        return CreateExpression(type, [.. whens, .. results, subject ?? whens[0]], row =>
         {
             var value = subject?.Evaluate(row);
             for (var i = 0; i < whens.Length; i++)
@@ -385,9 +385,9 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     }
 
     /// <summary>Makes a text of a value that has no type yet.</summary>
-    private Compiled Settled(Compiled value) => value.IsUntyped || value.Type is null ? Cast(value, SqlType.String) : value;
+    private Compiled CastUntypedToText(Compiled value) => value.IsUntyped || value.Type is null ? CastTo(value, SqlType.String) : value;
 
-    private Compiled Array(Compiled[] items)
+    private Compiled CompileArray(Compiled[] items)
     {
         if (items.Length == 0)
         {
@@ -395,27 +395,27 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         }
 
         var (type, values) = Unify(items, "ARRAY");
-        return Array(values, type);
+        return CompileArray(values, type);
     }
 
-    private static Compiled Array(Compiled[] items, SqlType item) =>
-        Of(Nesting.Computed(new ArrayType(item)), items, row => PartsOf(items, row).ToList());
+    private static Compiled CompileArray(Compiled[] items, SqlType item) =>
+        CreateExpression(Nesting.CheckComputedType(new ArrayType(item)), items, row => EvaluateParts(items, row).ToList());
 
     /// <summary>The items of an array or the fields of a row. They are always counted, because nested ones can double with each level.</summary>
-    private static object?[] PartsOf(Compiled[] parts, object?[] row)
+    private static object?[] EvaluateParts(Compiled[] parts, object?[] row)
     {
         var bytes = 0L;
-        return System.Array.ConvertAll(parts, part => Sizes.Counted(part.Evaluate(row), ref bytes));
+        return System.Array.ConvertAll(parts, part => Sizes.CountAgainstLimit(part.Evaluate(row), ref bytes));
     }
 
-    private Compiled Row(IReadOnlyList<(string Name, Expression Value)> fields)
+    private Compiled CompileRow(IReadOnlyList<(string Name, Expression Value)> fields)
     {
-        var values = fields.Select(field => Settled(Compile(field.Value))).ToArray();
+        var values = fields.Select(field => CastUntypedToText(Compile(field.Value))).ToArray();
         var type = new StructType([.. fields.Select((field, index) => (field.Name, values[index].Type!))]);
-        return Of(Nesting.Computed(type), values, row => PartsOf(values, row));
+        return CreateExpression(Nesting.CheckComputedType(type), values, row => EvaluateParts(values, row));
     }
 
-    private static Compiled Field(Compiled value, string name)
+    private static Compiled CompileFieldAccess(Compiled value, string name)
     {
         if (value.Type is not StructType row)
         {
@@ -423,36 +423,36 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
                 SqlError.WrongObjectType, $"a value of type {PgTypes.Display(value.Type)} has no fields, so .{name} cannot be read");
         }
 
-        return Field(value, PgJson.FieldOf(row, name));
+        return CompileFieldAccess(value, PgJson.GetFieldIndex(row, name));
     }
 
-    private static Compiled Field(Compiled value, int index) =>
-        Strict(((StructType)value.Type!).Fields[index].Type, value, row => ((object?[])row)[index]);
+    private static Compiled CompileFieldAccess(Compiled value, int index) =>
+        CreateStrictCall(((StructType)value.Type!).Fields[index].Type, value, row => ((object?[])row)[index]);
 
-    private Compiled Subscript(Subscript subscript)
+    private Compiled CompileSubscript(Subscript subscript)
     {
         var value = Compile(subscript.Value);
         var index = Compile(subscript.Index);
         if (value.Type is MapType map)
         {
-            return Strict(map.Value, value, Assign(index, map.Key), (entries, key) =>
+            return CreateStrictCall(map.Value, value, Assign(index, map.Key), (entries, key) =>
                 ((IDictionary<object, object?>)entries).TryGetValue(key, out var entry) ? entry : null);
         }
 
         if (value.Type is StructType || value.Type == PgTypes.Jsonb)
         {
-            return Operator("->", value, index);
+            return CompileOperator("->", value, index);
         }
 
         if (value.Type == PgTypes.Name)
         {
             // A name is also an array of its letters, from the index 0.
-            return Strict(PgTypes.Char, value, Assign(index, SqlType.Integer), (name, at) =>
-                (int)at < 0 ? null : CodePoints.Part((string)name, (int)at, (int)at + 1L));
+            return CreateStrictCall(PgTypes.Char, value, Assign(index, SqlType.Integer), (name, at) =>
+                (int)at < 0 ? null : CodePoints.Substring((string)name, (int)at, (int)at + 1L));
         }
 
         var first = PgTypes.FirstIndexOf(value.Type);
-        return Strict(ItemOf(value), value, Assign(index, SqlType.Integer), (array, at) =>
+        return CreateStrictCall(GetItemType(value), value, Assign(index, SqlType.Integer), (array, at) =>
         {
             var items = (IList)array;
             var position = (int)at;
@@ -461,14 +461,14 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         });
     }
 
-    private Compiled Slice(Slice slice)
+    private Compiled CompileSlice(Slice slice)
     {
         var value = Compile(slice.Value);
         var from = Assign(Compile(slice.From ?? new Literal(0)), SqlType.Integer);
         var to = Assign(Compile(slice.To ?? new Literal(int.MaxValue)), SqlType.Integer);
         var first = PgTypes.FirstIndexOf(value.Type);
         var guard = new CallGuard(Growth.Copy);
-        return Of(new ArrayType(ItemOf(value)), [value, from, to], row =>
+        return CreateExpression(new ArrayType(GetItemType(value)), [value, from, to], row =>
         {
             if (value.Evaluate(row) is IList items && from.Evaluate(row) is int low && to.Evaluate(row) is int high)
             {
@@ -482,7 +482,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
             items.Cast<object?>().Where((_, at) => at + first >= range.Low && at + first <= range.High).ToList();
     }
 
-    private static SqlType ItemOf(Compiled array) => PgTypes.ItemOf(array.Type)
+    private static SqlType GetItemType(Compiled array) => PgTypes.ItemOf(array.Type)
         ?? throw SqlError.Of(
             SqlError.DatatypeMismatch, $"[] reads from an array, and this value has the type {PgTypes.Display(array.Type)}");
 }

@@ -12,7 +12,7 @@ internal static class PgProjection
     private const int MaxColumns = 4096;
 
     /// <param name="all">The columns that a star stands for.</param>
-    public static List<ResultItem> Of(IReadOnlyList<SelectItem> items, Scope scope, IReadOnlyList<ScopeColumn> all, FunctionCatalog functions)
+    public static List<ResultItem> ResolveSelectList(IReadOnlyList<SelectItem> items, Scope scope, IReadOnlyList<ScopeColumn> all, FunctionCatalog functions)
     {
         var results = items.SelectMany(ExpandItem).Take(MaxColumns + 1).ToList();
         if (results.Count > MaxColumns)
@@ -24,24 +24,24 @@ internal static class PgProjection
 
         IEnumerable<ResultItem> ExpandItem(SelectItem item) => item switch
         {
-            { IsAll: false } => [new ResultItem(item.Alias ?? PgNames.Of(item.Value!), item.Value!)],
-            { Value: { } row } => FieldsOf(row, functions.CreateCompiler(scope).Compile(row).Type),
-            _ => ColumnsOf(item.Of, scope, all),
+            { IsAll: false } => [new ResultItem(item.Alias ?? PgNames.GetDefaultColumnName(item.Value!), item.Value!)],
+            { Value: { } row } => ExpandFields(row, functions.CreateCompiler(scope).Compile(row).Type),
+            _ => ExpandStar(item.Of, scope, all),
         };
     }
 
-    private static IEnumerable<ResultItem> FieldsOf(Expression row, SqlType? type)
+    private static IEnumerable<ResultItem> ExpandFields(Expression row, SqlType? type)
     {
         if (type is not StructType fields)
         {
             throw SqlError.Of(SqlError.WrongObjectType, $"type {PgTypes.Display(type)} is not composite");
         }
 
-        return fields.Fields.Select(field => new ResultItem(PgNames.Shown(field.Name), new Field(row, field.Name)));
+        return fields.Fields.Select(field => new ResultItem(PgNames.ToDisplayName(field.Name), new Field(row, field.Name)));
     }
 
     /// <summary>A qualified star, such as <c>t.*</c>, also includes the source's columns that USING has merged.</summary>
-    private static List<ResultItem> ColumnsOf(string? source, Scope scope, IReadOnlyList<ScopeColumn> all)
+    private static List<ResultItem> ExpandStar(string? source, Scope scope, IReadOnlyList<ScopeColumn> all)
     {
         IEnumerable<ScopeColumn> columns = all;
         if (source is not null)

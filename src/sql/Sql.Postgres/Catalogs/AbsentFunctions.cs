@@ -11,7 +11,7 @@ internal static class AbsentFunctions
     public static void AddTo(PgFunctions functions)
     {
         var section = "";
-        foreach (var entry in DefinitionFile.Entries("AbsentFunctions.txt"))
+        foreach (var entry in DefinitionFile.ReadEntries("AbsentFunctions.txt"))
         {
             if (entry[0] == '[')
             {
@@ -20,12 +20,12 @@ internal static class AbsentFunctions
             else
             {
                 var name = entry[..entry.IndexOf('(', StringComparison.Ordinal)];
-                functions.Define(entry, BodyOf(section, name));
+                functions.Define(entry, CreateStubBody(section, name));
             }
         }
     }
 
-    private static Func<PgCall, object?[], object?> BodyOf(string section, string name) => section switch
+    private static Func<PgCall, object?[], object?> CreateStubBody(string section, string name) => section switch
     {
         "null" => (_, _) => null,
         "false" => (_, _) => false,

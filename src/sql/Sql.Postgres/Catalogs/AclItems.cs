@@ -17,22 +17,22 @@ internal static partial class AclItems
     /// <param name="define">Takes a signature and a body.</param>
     public static void AddTo(Action<string, Func<PgCatalog, object?[], object?>> define)
     {
-        define("acldefault(char, oid) aclitem[]", (catalog, a) => Default(catalog, (string)a[0]!, (long)a[1]!));
+        define("acldefault(char, oid) aclitem[]", (catalog, a) => GetDefaultAcl(catalog, (string)a[0]!, (long)a[1]!));
         define("makeaclitem(oid, oid, text, bool) aclitem", (catalog, a) =>
         {
-            var granted = ((string)a[2]!).Split(',').Select(Checked).ToList();
+            var granted = ((string)a[2]!).Split(',').Select(NormalizePrivilege).ToList();
             var grantOption = (bool)a[3]! ? "*" : "";
             var letters = Letters
                 .Where((_, index) => granted.Contains(Privileges[index]))
                 .Select(letter => $"{letter}{grantOption}");
-            return Of(catalog, grantee: (long)a[0]!, string.Concat(letters), grantor: (long)a[1]!);
+            return Format(catalog, grantee: (long)a[0]!, string.Concat(letters), grantor: (long)a[1]!);
         });
         define("aclexplode(aclitem[]) setof grantor:oid grantee:oid privilege_type:text is_grantable:bool", (catalog, a) =>
-            ((List<object?>)a[0]!).OfType<string>().SelectMany(item => Explode(catalog, item)).ToList());
+            ((List<object?>)a[0]!).OfType<string>().SelectMany(item => ExplodeItem(catalog, item)).ToList());
     }
 
     /// <param name="grantee">0 for PUBLIC.</param>
-    public static string Of(PgCatalog catalog, long grantee, string letters, long grantor)
+    public static string Format(PgCatalog catalog, long grantee, string letters, long grantor)
     {
         var granteeName = grantee == 0 ? "" : catalog.NameOf(PgTypes.RegRole, grantee);
         return $"{granteeName}={letters}/{catalog.NameOf(PgTypes.RegRole, grantor)}";
@@ -40,7 +40,7 @@ internal static partial class AclItems
 
     /// <summary>The name of a privilege as <see cref="Privileges"/> has it.</summary>
     /// <exception cref="SqlException">There is no such privilege.</exception>
-    public static string Checked(string privilege)
+    public static string NormalizePrivilege(string privilege)
     {
         var name = privilege.Trim().ToUpperInvariant();
         if (name == "TEMP")
@@ -57,7 +57,7 @@ internal static partial class AclItems
     }
 
     /// <summary>The privileges that apply to an object whose ACL is null.</summary>
-    private static List<object?> Default(PgCatalog catalog, string kind, long owner)
+    private static List<object?> GetDefaultAcl(PgCatalog catalog, string kind, long owner)
     {
         var (publicPrivileges, ownerPrivileges) = kind switch
         {
@@ -75,14 +75,14 @@ internal static partial class AclItems
             _ => throw SqlError.Of(SqlError.InvalidParameterValue, $"no kind of object has the letter \"{kind}\""),
         };
         (long Role, string Letters)[] rights = [(0, publicPrivileges), (owner, ownerPrivileges)];
-        return [.. rights.Where(right => right.Letters.Length > 0).Select(right => Of(catalog, right.Role, right.Letters, owner))];
+        return [.. rights.Where(right => right.Letters.Length > 0).Select(right => Format(catalog, right.Role, right.Letters, owner))];
     }
 
-    private static IEnumerable<object?> Explode(PgCatalog catalog, string item)
+    private static IEnumerable<object?> ExplodeItem(PgCatalog catalog, string item)
     {
         if (Item().Match(item) is not { Success: true } match)
         {
-            throw PgText.Invalid(item, PgTypes.AclItem);
+            throw PgText.CreateInvalidInputError(item, PgTypes.AclItem);
         }
 
         var parts = match.Groups;

@@ -12,7 +12,7 @@ internal static class CatalogFunctions
     private const int Insertable = 8;
 
     /// <summary>The backend ID of the session. It is constant, because a user sees no other sessions.</summary>
-    private const int Backend = 1;
+    private const int BackendId = 1;
 
     private delegate void DefineFunction(string signature, Func<PgCatalog, object?[], object?> body, bool takesNull = false);
 
@@ -30,17 +30,17 @@ internal static class CatalogFunctions
         AclItems.AddTo((signature, body) => Define(signature, body));
         IndexProperties.AddTo((signature, body) => Define(signature, body));
         ObjectAddresses.AddTo((signature, body) => Define(signature, body));
-        AddTables(all);
+        AddTableFunctions(all);
     }
 
     private static void AddServerInformation(DefineFunction define)
     {
-        define("version() text", (catalog, _) => $"PostgreSQL {catalog.Session.Setting("server_version")} (Milena {Version()})");
+        define("version() text", (catalog, _) => $"PostgreSQL {catalog.Session.Setting("server_version")} (Milena {GetProductVersion()})");
         define("current_database() name", (catalog, _) => catalog.Session.Database);
-        define("current_schema() name", (catalog, _) => catalog.SearchPath(withImplicit: false).FirstOrDefault());
-        define("current_schemas(bool) name[]", (catalog, a) => catalog.SearchPath((bool)a[0]!).ToList<object?>());
+        define("current_schema() name", (catalog, _) => catalog.GetSearchPath(withImplicit: false).FirstOrDefault());
+        define("current_schemas(bool) name[]", (catalog, a) => catalog.GetSearchPath((bool)a[0]!).ToList<object?>());
         define("pg_my_temp_schema() oid", (_, _) => 0L);
-        define("pg_postmaster_start_time|pg_conf_load_time() timestamptz", (_, _) => StartOfProcess());
+        define("pg_postmaster_start_time|pg_conf_load_time() timestamptz", (_, _) => GetProcessStartTimeMs());
         define("pg_trigger_depth() int4", (_, _) => 0);
         define("pg_notification_queue_usage() float8", (_, _) => 0d);
 
@@ -80,11 +80,11 @@ internal static class CatalogFunctions
 
     private static void AddComments(DefineFunction define)
     {
-        define("obj_description(oid) text", (catalog, a) => catalog.Find((long)a[0]!)?.Comment ?? SchemaComment((long)a[0]!));
+        define("obj_description(oid) text", (catalog, a) => catalog.Find((long)a[0]!)?.Comment ?? FindSchemaComment((long)a[0]!));
         define("obj_description(oid, name) text", (catalog, a) => a[1] switch
         {
             "pg_class" => catalog.Find((long)a[0]!)?.Comment,
-            "pg_namespace" => SchemaComment((long)a[0]!),
+            "pg_namespace" => FindSchemaComment((long)a[0]!),
             _ => null,
         });
         define("col_description(oid, int4) text", (catalog, a) => FindColumnComment(catalog, (long)a[0]!, (int)a[1]!));
@@ -113,7 +113,7 @@ internal static class CatalogFunctions
 
     private static void AddBackendStatistics(DefineFunction define)
     {
-        define("pg_stat_get_backend_idset() setof int4", (_, _) => new object?[] { Backend });
+        define("pg_stat_get_backend_idset() setof int4", (_, _) => new object?[] { BackendId });
         foreach (var (function, column) in new[]
         {
             ("pid(int4) int4", "pid"),
@@ -125,18 +125,18 @@ internal static class CatalogFunctions
         {
             define($"pg_stat_get_backend_{function}", (catalog, a) =>
             {
-                if (a[0] is not Backend)
+                if (a[0] is not BackendId)
                 {
                     return null;
                 }
 
-                var activity = ServerRows.Of("pg_stat_activity", catalog).Single();
+                var activity = ServerRows.GetRows("pg_stat_activity", catalog).Single();
                 return activity.Single(cell => cell.Column == column).Value;
             });
         }
     }
 
-    private static void AddTables(PgFunctions all)
+    private static void AddTableFunctions(PgFunctions all)
     {
         foreach (var (signature, name) in new[]
         {
@@ -159,8 +159,8 @@ internal static class CatalogFunctions
                         return null;
                     }
 
-                    var rows = ServerRows.Of(name, (PgCatalog)call.Context.Catalog);
-                    return rows.Select(object? (cells) => GetTable().RowOf(cells));
+                    var rows = ServerRows.GetRows(name, (PgCatalog)call.Context.Catalog);
+                    return rows.Select(object? (cells) => GetTable().CreateRow(cells));
                 },
                 takesNull: true,
                 result: _ => new StructType([.. GetTable().Relation.Columns.Select(column => (column.Name, column.Type))]));
@@ -203,16 +203,16 @@ internal static class CatalogFunctions
         }
 
         var column = table.Columns.Take(table.KeyCount).ElementAtOrDefault(columnNumber - 1);
-        return column is null ? "" : PgNames.Quoted(column.Name);
+        return column is null ? "" : PgNames.QuoteIfNeeded(column.Name);
     }
 
-    private static string? SchemaComment(long oid) => PgSchemas.All.FirstOrDefault(schema => schema.Oid == oid).Comment;
+    private static string? FindSchemaComment(long oid) => PgSchemas.All.FirstOrDefault(schema => schema.Oid == oid).Comment;
 
-    private static long StartOfProcess()
+    private static long GetProcessStartTimeMs()
     {
         using var process = Process.GetCurrentProcess();
         return new DateTimeOffset(process.StartTime).ToUnixTimeMilliseconds();
     }
 
-    private static string? Version() => Assembly.GetExecutingAssembly().GetName().Version?.ToString(3);
+    private static string? GetProductVersion() => Assembly.GetExecutingAssembly().GetName().Version?.ToString(3);
 }

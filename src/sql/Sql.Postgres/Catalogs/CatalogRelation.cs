@@ -44,10 +44,10 @@ internal sealed record CatalogRelation(long Oid, string Schema, string Name)
     /// <summary>The name of the primary key and of its index.</summary>
     public string KeyName => $"{Name}_pkey";
 
-    public string KeyList => string.Join(", ", Columns.Take(KeyCount).Select(column => PgNames.Quoted(column.Name)));
+    public string KeyList => string.Join(", ", Columns.Take(KeyCount).Select(column => PgNames.QuoteIfNeeded(column.Name)));
 
     public string IndexDefinition =>
-        $"CREATE UNIQUE INDEX {PgNames.Quoted(KeyName)} ON {Schema}.{PgNames.Quoted(Name)} USING btree ({KeyList})";
+        $"CREATE UNIQUE INDEX {PgNames.QuoteIfNeeded(KeyName)} ON {Schema}.{PgNames.QuoteIfNeeded(Name)} USING btree ({KeyList})";
 
     /// <summary>The query of a materialized view; the statement that created a stream; for other views, what they show.</summary>
     public string? Definition
@@ -70,7 +70,7 @@ internal sealed record CatalogRelation(long Oid, string Schema, string Name)
     }
 
     /// <param name="isAlwaysTable">Whether streams and materialized views are shown as tables without a key.</param>
-    public static CatalogRelation Of(long oid, string name, Source source, bool isAlwaysTable = false)
+    public static CatalogRelation FromSource(long oid, string name, Source source, bool isAlwaysTable = false)
     {
         // As in PostgreSQL, a materialized view has no primary key: its groups may be null.
         var hasKey = source is { IsTable: true, View: null };
@@ -105,7 +105,7 @@ internal sealed record CatalogRelation(long Oid, string Schema, string Name)
     }
 
     private static CatalogColumn ToCatalogColumn(Column column, string? comment) =>
-        new(PgNames.Shown(column.Name), column.Type) { Comment = comment };
+        new(PgNames.ToDisplayName(column.Name), column.Type) { Comment = comment };
 
     private static string DescribeHeader(string? header) =>
         header is null ? "The headers of the record" : $"From the header {header}";

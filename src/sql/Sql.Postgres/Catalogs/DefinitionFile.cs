@@ -4,7 +4,7 @@ namespace Milena.Sql.Postgres.Catalogs;
 internal static class DefinitionFile
 {
     /// <summary>The entries without comments, each joined with its indented lines.</summary>
-    public static IEnumerable<string> Entries(string file)
+    public static IEnumerable<string> ReadEntries(string file)
     {
         using var text = new StreamReader(typeof(DefinitionFile).Assembly.GetManifestResourceStream(file)!);
         return text.ReadToEnd().ReplaceLineEndings("\n").Replace("\n ", " ", StringComparison.Ordinal)
@@ -12,11 +12,11 @@ internal static class DefinitionFile
             .Where(entry => entry[0] != '#');
     }
 
-    public static SqlType TypeOf(string name)
+    public static SqlType ParseType(string name)
     {
         if (name.EndsWith("[]", StringComparison.Ordinal))
         {
-            return new ArrayType(TypeOf(name[..^2]));
+            return new ArrayType(ParseType(name[..^2]));
         }
 
         return PgTypes.Find(name) ?? throw new InvalidOperationException($"There is no type {name}.");

@@ -13,7 +13,7 @@ internal static class IndexProperties
                 return null;
             }
 
-            return Has(a[1], present: ["can_order", "can_unique", "can_multi_col"], absent: ["can_exclude", "can_include"]);
+            return HasProperty(a[1], present: ["can_order", "can_unique", "can_multi_col"], absent: ["can_exclude", "can_include"]);
         });
         define("pg_index_has_property(regclass, text) bool", (catalog, a) =>
         {
@@ -22,7 +22,7 @@ internal static class IndexProperties
                 return null;
             }
 
-            return Has(a[1], present: ["index_scan"], absent: ["clusterable", "bitmap_scan", "backward_scan"]);
+            return HasProperty(a[1], present: ["index_scan"], absent: ["clusterable", "bitmap_scan", "backward_scan"]);
         });
         define("pg_index_column_has_property(regclass, int4, text) bool", (catalog, a) =>
         {
@@ -32,7 +32,7 @@ internal static class IndexProperties
                 return null;
             }
 
-            return Has(
+            return HasProperty(
                 a[2],
                 present: ["asc", "nulls_last", "orderable", "returnable", "search_array"],
                 absent: ["desc", "nulls_first", "distance_orderable", "search_nulls"]);
@@ -42,7 +42,7 @@ internal static class IndexProperties
     }
 
     /// <returns>Null for a property that is in neither list.</returns>
-    private static bool? Has(object? property, string[] present, string[] absent)
+    private static bool? HasProperty(object? property, string[] present, string[] absent)
     {
         var name = (string)property!;
         if (present.Contains(name, StringComparer.OrdinalIgnoreCase))

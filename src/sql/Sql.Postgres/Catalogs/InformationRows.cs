@@ -24,9 +24,9 @@ internal static class InformationRows
     ];
 
     public static IEnumerable<Cells> Tables(PgCatalog catalog, IEnumerable<CatalogRelation> relations) =>
-        Standard(relations).Select(Cells (relation) =>
+        ExcludeMaterializedViews(relations).Select(Cells (relation) =>
         [
-            .. NameOf(catalog, relation),
+            .. CreateTableNameCells(catalog, relation),
             ("table_type", relation.IsTable ? "BASE TABLE" : "VIEW"),
             ("is_insertable_into", ToYesOrNo(relation.TakesInserts)),
             ("is_typed", "NO"),
@@ -35,7 +35,7 @@ internal static class InformationRows
     public static IEnumerable<Cells> Views(PgCatalog catalog, IEnumerable<CatalogRelation> relations) =>
         relations.Where(relation => relation.IsView).Select(Cells (view) =>
         [
-            .. NameOf(catalog, view),
+            .. CreateTableNameCells(catalog, view),
             ("view_definition", view.Definition),
             ("check_option", "NONE"),
             ("is_updatable", "NO"),
@@ -46,13 +46,13 @@ internal static class InformationRows
         ]);
 
     public static IEnumerable<Cells> Columns(PgCatalog catalog, IEnumerable<CatalogRelation> relations) =>
-        Standard(relations).SelectMany(relation => relation.Columns.Select(Cells (column, index) =>
+        ExcludeMaterializedViews(relations).SelectMany(relation => relation.Columns.Select(Cells (column, index) =>
         [
-            .. NameOf(catalog, relation),
+            .. CreateTableNameCells(catalog, relation),
             ("column_name", column.Name),
             ("ordinal_position", index + 1),
             ("is_nullable", ToYesOrNo(!column.IsRequired)),
-            .. TypeOf(column.Type),
+            .. CreateTypeCells(column.Type),
             ("udt_catalog", catalog.Session.Database),
             ("udt_schema", PgSchemas.Catalog),
             ("dtd_identifier", $"{index + 1}"),
@@ -64,18 +64,18 @@ internal static class InformationRows
         ]));
 
     public static IEnumerable<Cells> Constraints(PgCatalog catalog) => catalog.Keyed.Select(Cells (table) =>
-        [.. KeyOf(catalog, table), ("constraint_type", "PRIMARY KEY"), ("is_deferrable", "NO"), ("initially_deferred", "NO"), ("enforced", "YES")]);
+        [.. CreatePrimaryKeyCells(catalog, table), ("constraint_type", "PRIMARY KEY"), ("is_deferrable", "NO"), ("initially_deferred", "NO"), ("enforced", "YES")]);
 
     public static IEnumerable<Cells> KeyColumns(PgCatalog catalog, bool withPosition) =>
         catalog.Keyed.SelectMany(table => table.Columns.Take(table.KeyCount).Select(Cells (column, index) =>
         {
-            Cells cells = [.. KeyOf(catalog, table), ("column_name", column.Name)];
+            Cells cells = [.. CreatePrimaryKeyCells(catalog, table), ("column_name", column.Name)];
             return withPosition ? [.. cells, ("ordinal_position", index + 1)] : cells;
         }));
 
     public static IEnumerable<Cells> Privileges(PgCatalog catalog, IEnumerable<CatalogRelation> relations)
     {
-        foreach (var relation in Standard(relations))
+        foreach (var relation in ExcludeMaterializedViews(relations))
         {
             var mayRead = catalog.MayRead(relation);
             var mayInsert = catalog.MayInsert(relation);
@@ -106,7 +106,7 @@ internal static class InformationRows
         }
     }
 
-    public static IEnumerable<Cells> KeyTables(PgCatalog catalog) => catalog.Keyed.Select(table => KeyOf(catalog, table));
+    public static IEnumerable<Cells> KeyTables(PgCatalog catalog) => catalog.Keyed.Select(table => CreatePrimaryKeyCells(catalog, table));
 
     public static IEnumerable<Cells> Collations(PgCatalog catalog) => ServerRows.Collations.Select(Cells (collation) =>
     [
@@ -117,7 +117,7 @@ internal static class InformationRows
     ]);
 
     /// <summary>The SQL standard has no materialized views, so PostgreSQL leaves them out of this schema.</summary>
-    private static IEnumerable<CatalogRelation> Standard(IEnumerable<CatalogRelation> relations) =>
+    private static IEnumerable<CatalogRelation> ExcludeMaterializedViews(IEnumerable<CatalogRelation> relations) =>
         relations.Where(relation => !relation.IsMaterialized);
 
     private static string ToYesOrNo(bool flag) => flag ? "YES" : "NO";
@@ -126,24 +126,24 @@ internal static class InformationRows
     [
         ("grantor", PgCatalog.Owner),
         ("grantee", catalog.Session.User),
-        .. NameOf(catalog, relation),
+        .. CreateTableNameCells(catalog, relation),
         ("privilege_type", privilege),
         ("is_grantable", "NO"),
         ("with_hierarchy", ToYesOrNo(privilege == "SELECT")),
     ];
 
-    private static Cells NameOf(PgCatalog catalog, CatalogRelation relation) =>
+    private static Cells CreateTableNameCells(PgCatalog catalog, CatalogRelation relation) =>
         [("table_catalog", catalog.Session.Database), ("table_schema", relation.Schema), ("table_name", relation.Name)];
 
-    private static Cells KeyOf(PgCatalog catalog, CatalogRelation table) =>
+    private static Cells CreatePrimaryKeyCells(PgCatalog catalog, CatalogRelation table) =>
     [
         ("constraint_catalog", catalog.Session.Database),
         ("constraint_schema", table.Schema),
         ("constraint_name", table.KeyName),
-        .. NameOf(catalog, table),
+        .. CreateTableNameCells(catalog, table),
     ];
 
-    private static Cells TypeOf(SqlType type)
+    private static Cells CreateTypeCells(SqlType type)
     {
         var entry = PgOids.Of(type);
         Cells sizes = entry.Name switch

@@ -5,7 +5,7 @@ namespace Milena.Sql.Postgres.Catalogs;
 /// <summary>The functions that turn the address of an object (its system table, OID and column number) into names, and back.</summary>
 internal static class ObjectAddresses
 {
-    private static readonly (string Type, string Table)[] Tables =
+    private static readonly (string Type, string Table)[] SystemTableByObjectType =
     [
         ("table", "pg_class"),
         ("view", "pg_class"),
@@ -29,20 +29,20 @@ internal static class ObjectAddresses
     /// <param name="define">Takes a signature and a body.</param>
     public static void AddTo(Action<string, Func<PgCatalog, object?[], object?>> define)
     {
-        define("pg_describe_object(oid, oid, int4) text", (catalog, a) => Find(catalog, a)?.Description);
+        define("pg_describe_object(oid, oid, int4) text", (catalog, a) => IdentifyObject(catalog, a)?.Description);
         define("pg_identify_object(oid, oid, int4) type:text schema:text name:text identity:text", (catalog, a) =>
         {
-            if (Find(catalog, a) is not { } found)
+            if (IdentifyObject(catalog, a) is not { } found)
             {
                 return new object?[4];
             }
 
-            var name = found.Name is null ? null : PgNames.Quoted(found.Name);
+            var name = found.Name is null ? null : PgNames.QuoteIfNeeded(found.Name);
             return new object?[] { found.Type, found.Schema, name, found.Identity };
         });
         define("pg_identify_object_as_address(oid, oid, int4) type:text object_names:text[] object_args:text[]", (catalog, a) =>
         {
-            if (Find(catalog, a) is not { } found)
+            if (IdentifyObject(catalog, a) is not { } found)
             {
                 return new object?[3];
             }
@@ -50,25 +50,25 @@ internal static class ObjectAddresses
             return new object?[] { found.Type, found.Names.ToList<object?>(), found.Arguments.ToList<object?>() };
         });
         define("pg_get_object_address(text, text[], text[]) classid:oid objid:oid objsubid:int4", (catalog, a) =>
-            AddressOf(catalog, (string)a[0]!, ToStringList(a[1]), ToStringList(a[2])));
+            GetObjectAddress(catalog, (string)a[0]!, ToStringList(a[1]), ToStringList(a[2])));
 
         static List<string> ToStringList(object? array) => ((List<object?>)array!).ConvertAll(item =>
             (string?)item ?? throw SqlError.Of(SqlError.InvalidParameterValue, "the names and arguments of an object cannot be null"));
     }
 
-    private static Identified? Find(PgCatalog catalog, object?[] address)
+    private static Identified? IdentifyObject(PgCatalog catalog, object?[] address)
     {
         var table = catalog.Find((long)address[0]!)?.Name ?? "";
         var oid = (long)address[1]!;
-        var type = Array.Find(Tables, entry => entry.Table == table).Type;
+        var type = Array.Find(SystemTableByObjectType, entry => entry.Table == table).Type;
         return table switch
         {
-            "pg_class" => OfRelation(catalog, oid, (int)address[2]!),
+            "pg_class" => IdentifyRelation(catalog, oid, (int)address[2]!),
             "pg_constraint" when catalog.FindByConstraint(oid) is { } owner => IdentifyConstraint(catalog, type, owner),
             "pg_type" when PgOids.Find(oid) is { } entry =>
-                new Identified(type, PgSchemas.Catalog, entry.Name, [FullName(entry)], FullName(entry), $"type {entry.Shown}"),
+                new Identified(type, PgSchemas.Catalog, entry.Name, [FormatFullTypeName(entry)], FormatFullTypeName(entry), $"type {entry.Shown}"),
             "pg_proc" when Routines.Find(oid) is { } routine => IdentifyFunction(type, routine),
-            _ => Named(catalog, table).Where(entry => entry.Oid == oid).Select(entry => OfName(type, entry.Name)).FirstOrDefault(),
+            _ => ListNamedObjects(catalog, table).Where(entry => entry.Oid == oid).Select(entry => IdentifyNamedObject(type, entry.Name)).FirstOrDefault(),
         };
     }
 
@@ -77,32 +77,32 @@ internal static class ObjectAddresses
         table.Schema,
         Name: null,
         Names: [table.Schema, table.Name, table.KeyName],
-        Identity: $"{PgNames.Quoted(table.KeyName)} on {Qualified([table.Schema, table.Name])}",
+        Identity: $"{PgNames.QuoteIfNeeded(table.KeyName)} on {FormatQualifiedName([table.Schema, table.Name])}",
         Description: $"constraint {table.KeyName} on table {catalog.NameOf(PgTypes.RegClass, table.Oid)}");
 
     private static Identified IdentifyFunction(string type, Routine routine)
     {
         string[] names = [PgSchemas.Catalog, routine.Name];
-        string[] arguments = [.. routine.Parameters.Select(FullName)];
-        var identity = $"{Qualified(names)}({string.Join(',', arguments)})";
+        string[] arguments = [.. routine.Parameters.Select(FormatFullTypeName)];
+        var identity = $"{FormatQualifiedName(names)}({string.Join(',', arguments)})";
         return new Identified(type, PgSchemas.Catalog, Name: null, names, identity, $"function {routine.Signature}")
         {
             Arguments = arguments,
         };
     }
 
-    private static Identified OfName(string type, string name)
+    private static Identified IdentifyNamedObject(string type, string name)
     {
         if (type != "collation")
         {
-            return new Identified(type, Schema: null, name, [name], Qualified([name]), $"{type} {name}");
+            return new Identified(type, Schema: null, name, [name], FormatQualifiedName([name]), $"{type} {name}");
         }
 
         string[] names = [PgSchemas.Catalog, name];
-        return new Identified(type, PgSchemas.Catalog, name, names, Qualified(names), $"{type} {PgNames.Quoted(name)}");
+        return new Identified(type, PgSchemas.Catalog, name, names, FormatQualifiedName(names), $"{type} {PgNames.QuoteIfNeeded(name)}");
     }
 
-    private static Identified? OfRelation(PgCatalog catalog, long oid, int columnNumber)
+    private static Identified? IdentifyRelation(PgCatalog catalog, long oid, int columnNumber)
     {
         if ((catalog.Find(oid) ?? catalog.FindByIndex(oid)) is not { } relation)
         {
@@ -116,7 +116,7 @@ internal static class ObjectAddresses
         var description = $"{type} {catalog.NameOf(PgTypes.RegClass, oid)}";
         if (columnNumber == 0)
         {
-            return new Identified(type, relation.Schema, name, names, Qualified(names), description);
+            return new Identified(type, relation.Schema, name, names, FormatQualifiedName(names), description);
         }
 
         if (catalog.Describe(relation).Columns.ElementAtOrDefault(columnNumber - 1) is not { } column)
@@ -126,7 +126,7 @@ internal static class ObjectAddresses
 
         string[] columnPath = [.. names, column.Name];
         return new Identified(
-            $"{type} column", relation.Schema, name, columnPath, Qualified(columnPath), $"column {column.Name} of {description}");
+            $"{type} column", relation.Schema, name, columnPath, FormatQualifiedName(columnPath), $"column {column.Name} of {description}");
     }
 
     private static string GetObjectType(CatalogRelation relation) => relation switch
@@ -136,25 +136,25 @@ internal static class ObjectAddresses
         _ => "view",
     };
 
-    private static object?[] AddressOf(PgCatalog catalog, string type, List<string> names, List<string> arguments)
+    private static object?[] GetObjectAddress(PgCatalog catalog, string type, List<string> names, List<string> arguments)
     {
-        var table = Array.Find(Tables, entry => entry.Type == type).Table
+        var table = Array.Find(SystemTableByObjectType, entry => entry.Type == type).Table
             ?? throw SqlError.Of(SqlError.FeatureNotSupported, $"the catalog has no objects of the type \"{type}\"");
         var isColumn = type.EndsWith(" column", StringComparison.Ordinal);
         var objectName = names.LastOrDefault();
         CatalogRelation? owner = null;
         if (isColumn || table == "pg_constraint")
         {
-            owner = catalog.Find(catalog.OidOf(PgTypes.RegClass, Qualified(names.SkipLast(1))));
+            owner = catalog.Find(catalog.OidOf(PgTypes.RegClass, FormatQualifiedName(names.SkipLast(1))));
         }
 
         var oid = table switch
         {
-            "pg_class" => owner?.Oid ?? catalog.OidOf(PgTypes.RegClass, Qualified(names)),
+            "pg_class" => owner?.Oid ?? catalog.OidOf(PgTypes.RegClass, FormatQualifiedName(names)),
             "pg_constraint" => owner is not null && owner.KeyName == objectName ? owner.ConstraintOid : 0,
             "pg_type" => catalog.OidOf(PgTypes.RegType, objectName ?? ""),
-            "pg_proc" => catalog.OidOf(PgTypes.RegProcedure, $"{Qualified(names)}({string.Join(',', arguments)})"),
-            _ => Named(catalog, table).FirstOrDefault(entry => entry.Name == objectName).Oid,
+            "pg_proc" => catalog.OidOf(PgTypes.RegProcedure, $"{FormatQualifiedName(names)}({string.Join(',', arguments)})"),
+            _ => ListNamedObjects(catalog, table).FirstOrDefault(entry => entry.Name == objectName).Oid,
         };
         var columnNumber = 0;
         if (isColumn && owner is not null)
@@ -163,7 +163,7 @@ internal static class ObjectAddresses
         }
 
         object?[] address = [SystemTable.OidOf(table), oid, columnNumber];
-        if (Find(catalog, address)?.Type != type)
+        if (IdentifyObject(catalog, address)?.Type != type)
         {
             throw SqlError.Of(SqlError.UndefinedObject, $"{type} \"{string.Join('.', names)}\" does not exist");
         }
@@ -171,7 +171,7 @@ internal static class ObjectAddresses
         return address;
     }
 
-    private static IEnumerable<(long Oid, string Name)> Named(PgCatalog catalog, string table) => table switch
+    private static IEnumerable<(long Oid, string Name)> ListNamedObjects(PgCatalog catalog, string table) => table switch
     {
         "pg_namespace" => PgSchemas.All.Select(schema => (schema.Oid, schema.Name)),
         "pg_authid" => catalog.Roles,
@@ -183,14 +183,14 @@ internal static class ObjectAddresses
         _ => [],
     };
 
-    private static string Qualified(IEnumerable<string> names) => string.Join('.', names.Select(PgNames.Quoted));
+    private static string FormatQualifiedName(IEnumerable<string> names) => string.Join('.', names.Select(PgNames.QuoteIfNeeded));
 
     /// <summary>Qualifies a type's name with its schema, unless the name is an SQL keyword.</summary>
-    private static string FullName(PgTypeEntry type)
+    private static string FormatFullTypeName(PgTypeEntry type)
     {
         if (type.IsArray)
         {
-            return $"{FullName(PgOids.Find(type.ItemOid)!)}[]";
+            return $"{FormatFullTypeName(PgOids.Find(type.ItemOid)!)}[]";
         }
 
         var hasKeywordAlias = type.Shown != type.Name && type.Shown[0] != '"';

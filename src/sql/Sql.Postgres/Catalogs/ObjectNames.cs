@@ -6,7 +6,7 @@ namespace Milena.Sql.Postgres.Catalogs;
 internal static class ObjectNames
 {
     /// <returns>Null if nothing has this name.</returns>
-    public static long? Find(PgCatalog catalog, SqlType regType, string text)
+    public static long? FindOid(PgCatalog catalog, SqlType regType, string text)
     {
         var name = PgSchemas.Split(text, '.')[^1];
         return PgTypes.NameOf(regType) switch
@@ -14,20 +14,20 @@ internal static class ObjectNames
             "regtype" => TypeNames.Find(text)?.Oid,
             "regproc" => Routines.FindByName(name)?.Oid,
             "regprocedure" => Routines.FindBySignature(text)?.Oid,
-            var kind => Listed(catalog, kind).Where(entry => entry.Name == name).Select(entry => (long?)entry.Oid).FirstOrDefault(),
+            var kind => ListObjects(catalog, kind).Where(entry => entry.Name == name).Select(entry => (long?)entry.Oid).FirstOrDefault(),
         };
     }
 
     /// <returns>Null if nothing has this OID.</returns>
-    public static string? NameOf(PgCatalog catalog, SqlType regType, long oid) => PgTypes.NameOf(regType) switch
+    public static string? FindName(PgCatalog catalog, SqlType regType, long oid) => PgTypes.NameOf(regType) switch
     {
         "regtype" => PgOids.Find(oid)?.Shown,
         "regproc" => Routines.Find(oid)?.Name,
         "regprocedure" => Routines.Find(oid)?.Signature,
-        var kind => Listed(catalog, kind).Where(entry => entry.Oid == oid).Select(entry => PgNames.Quoted(entry.Name)).FirstOrDefault(),
+        var kind => ListObjects(catalog, kind).Where(entry => entry.Oid == oid).Select(entry => PgNames.QuoteIfNeeded(entry.Name)).FirstOrDefault(),
     };
 
-    public static SqlException Unknown(SqlType regType, string name) => PgTypes.NameOf(regType) switch
+    public static SqlException CreateNotFoundError(SqlType regType, string name) => PgTypes.NameOf(regType) switch
     {
         "regclass" => SqlError.Of(SqlError.UndefinedTable, $"relation \"{string.Join('.', PgSchemas.Split(name, '.'))}\" does not exist"),
         "regnamespace" => SqlError.Of(SqlError.InvalidSchemaName, $"schema \"{name}\" does not exist"),
@@ -38,7 +38,7 @@ internal static class ObjectNames
         var kind => SqlError.Of(SqlError.UndefinedObject, $"{kind["reg".Length..]} \"{name}\" does not exist"),
     };
 
-    private static IEnumerable<(long Oid, string Name)> Listed(PgCatalog catalog, string kind) => kind switch
+    private static IEnumerable<(long Oid, string Name)> ListObjects(PgCatalog catalog, string kind) => kind switch
     {
         "regrole" => catalog.Roles,
         "regnamespace" => PgSchemas.All.Select(schema => (schema.Oid, schema.Name)),

@@ -30,9 +30,9 @@ internal sealed class PgCatalog : IPgCatalog
         SystemTable.All.Values.ToDictionary(table => table.Relation.Oid, table => table.Relation);
 
     private readonly Catalog _sources;
-    private readonly Lazy<Dictionary<long, CatalogRelation>> _public;
-    private readonly Lazy<Task<Dictionary<long, CatalogRelation>>> _topics;
-    private readonly ConcurrentDictionary<string, TopicColumns?> _guessed = [];
+    private readonly Lazy<Dictionary<long, CatalogRelation>> _sourcesByOid;
+    private readonly Lazy<Task<Dictionary<long, CatalogRelation>>> _topicsByOid;
+    private readonly ConcurrentDictionary<string, TopicColumns?> _guessedColumns = [];
 
     /// <param name="sources">Only the streams and tables that are visible to the user.</param>
     public PgCatalog(Catalog sources, IPgSession session, ICatalogHost host)
@@ -42,8 +42,8 @@ internal sealed class PgCatalog : IPgCatalog
         Host = host;
 
         // A table uses three OIDs: for itself, its index and its key.
-        _public = new(() => Number(sources.Sources.Keys, FirstSourceOid, step: 4, CreateSourceRelation));
-        _topics = new(ListTopicRelationsAsync);
+        _sourcesByOid = new(() => AssignOids(sources.Sources.Keys, FirstSourceOid, step: 4, CreateSourceRelation));
+        _topicsByOid = new(ListTopicRelationsAsync);
     }
 
     public IPgSession Session { get; }
@@ -74,14 +74,14 @@ internal sealed class PgCatalog : IPgCatalog
     public IReadOnlyList<(long Oid, string Name, string? Comment)> Schemas => IsDump ? Dumps.Schemas : PgSchemas.All;
 
     /// <summary>The streams and tables.</summary>
-    public IEnumerable<CatalogRelation> Sources => _public.Value.Values;
+    public IEnumerable<CatalogRelation> Sources => _sourcesByOid.Value.Values;
 
     /// <summary>The tables that have a primary key.</summary>
     public IEnumerable<CatalogRelation> Keyed => Sources.Where(relation => relation.KeyCount > 0);
 
     /// <summary>The existing schemas of <c>search_path</c>.</summary>
     /// <param name="withImplicit">Whether pg_catalog comes first if the setting does not name it.</param>
-    public List<string> SearchPath(bool withImplicit)
+    public List<string> GetSearchPath(bool withImplicit)
     {
         var setting = Session.Setting("search_path") ?? PgSchemas.Public;
         var schemas = PgSchemas.Split(setting, ',').Where(name => PgSchemas.OidOf(name) != 0).ToList();
@@ -96,16 +96,16 @@ internal sealed class PgCatalog : IPgCatalog
     /// <summary>Guesses the columns of the topics that a query names. Without this, planning the query blocks its thread for the guesses.</summary>
     public Task LoadAsync(Select select)
     {
-        var areTopicsOnPath = SearchPath(withImplicit: false).Contains(PgSchemas.Topics);
+        var areTopicsOnPath = GetSearchPath(withImplicit: false).Contains(PgSchemas.Topics);
         var topics = select.Relations
             .Where(relation => relation.Schema is null ? areTopicsOnPath : relation.Schema == PgSchemas.Topics)
             .Select(relation => relation.Name);
-        return GuessAsync(topics);
+        return GuessMissingColumnsAsync(topics);
     }
 
     public Relation? FindRelation(string? schema, string name)
     {
-        var table = Candidates(schema)
+        var table = GetSchemasToSearch(schema)
             .Select(candidate => SystemTable.All.GetValueOrDefault((candidate, name)))
             .FirstOrDefault(systemTable => systemTable is not null);
         if (table is null)
@@ -118,11 +118,11 @@ internal sealed class PgCatalog : IPgCatalog
         return new Relation(new Scope(columns), columns[..table.Relation.Columns.Count], rows.ReadAsync) { Narrow = rows.Narrow };
     }
 
-    public Source? FindSource(string? schema, string name) => Candidates(schema)
+    public Source? FindSource(string? schema, string name) => GetSchemasToSearch(schema)
         .Select(candidate => FindSourceInSchema(candidate, name))
         .FirstOrDefault(source => source is not null);
 
-    public long OidOf(SqlType regType, string name) => FindOid(regType, name) ?? throw ObjectNames.Unknown(regType, name);
+    public long OidOf(SqlType regType, string name) => FindOid(regType, name) ?? throw ObjectNames.CreateNotFoundError(regType, name);
 
     /// <returns>Null if nothing has this name.</returns>
     public long? FindOid(SqlType regType, string text)
@@ -134,13 +134,13 @@ internal sealed class PgCatalog : IPgCatalog
 
         if (regType != PgTypes.RegClass)
         {
-            return ObjectNames.Find(this, regType, text);
+            return ObjectNames.FindOid(this, regType, text);
         }
 
         var parts = PgSchemas.Split(text, '.');
         var schema = parts.Count > 1 ? parts[^2] : null;
         var name = parts[^1];
-        return Candidates(schema).Select(candidate => FindOid(candidate, name)).FirstOrDefault(oid => oid is not null);
+        return GetSchemasToSearch(schema).Select(candidate => FindOid(candidate, name)).FirstOrDefault(oid => oid is not null);
     }
 
     public string NameOf(SqlType regType, long oid)
@@ -150,7 +150,7 @@ internal sealed class PgCatalog : IPgCatalog
             return "-";
         }
 
-        var name = regType == PgTypes.RegClass ? RelationName(oid) : ObjectNames.NameOf(this, regType, oid);
+        var name = regType == PgTypes.RegClass ? FindRelationName(oid) : ObjectNames.FindName(this, regType, oid);
         return name ?? oid.ToString(CultureInfo.InvariantCulture);
     }
 
@@ -158,22 +158,22 @@ internal sealed class PgCatalog : IPgCatalog
     {
         var relations = oid switch
         {
-            >= FirstTopicOid => Wait(_topics.Value),
-            >= FirstSourceOid => _public.Value,
+            >= FirstTopicOid => WaitForResult(_topicsByOid.Value),
+            >= FirstSourceOid => _sourcesByOid.Value,
             _ => SystemByOid,
         };
         return relations.GetValueOrDefault(oid);
     }
 
     /// <summary>The table whose primary key has this index.</summary>
-    public CatalogRelation? FindByIndex(long oid) => _public.Value.GetValueOrDefault(oid - 1) is { KeyCount: > 0 } table ? table : null;
+    public CatalogRelation? FindByIndex(long oid) => _sourcesByOid.Value.GetValueOrDefault(oid - 1) is { KeyCount: > 0 } table ? table : null;
 
     public CatalogRelation? FindByConstraint(long oid) => FindByIndex(oid - 1);
 
     /// <summary>Whether the name alone, without its schema, means this relation.</summary>
     public bool IsVisible(CatalogRelation relation)
     {
-        var firstSchemaWithName = SearchPath(withImplicit: true)
+        var firstSchemaWithName = GetSearchPath(withImplicit: true)
             .FirstOrDefault(schema => schema == relation.Schema || FindOid(schema, relation.Name) is not null);
         return firstSchemaWithName == relation.Schema;
     }
@@ -183,12 +183,12 @@ internal sealed class PgCatalog : IPgCatalog
     public bool MayInsert(CatalogRelation relation) => relation is { TakesInserts: true, Source: { } source } && Host.MayWrite(source.Topic);
 
     /// <summary>All relations. Those of topics have no columns yet.</summary>
-    public async Task<IReadOnlyList<CatalogRelation>> ListAsync() => [.. SystemByOid.Values, .. Sources, .. (await _topics.Value).Values];
+    public async Task<IReadOnlyList<CatalogRelation>> ListAsync() => [.. SystemByOid.Values, .. Sources, .. (await _topicsByOid.Value).Values];
 
     /// <summary>The relations with their columns.</summary>
     public async Task<IReadOnlyList<CatalogRelation>> DescribeAsync(IReadOnlyList<CatalogRelation> relations)
     {
-        await GuessAsync(relations.Where(relation => relation.Schema == PgSchemas.Topics).Select(relation => relation.Name));
+        await GuessMissingColumnsAsync(relations.Where(relation => relation.Schema == PgSchemas.Topics).Select(relation => relation.Name));
         return [.. relations.Select(Describe)];
     }
 
@@ -199,14 +199,14 @@ internal sealed class PgCatalog : IPgCatalog
             return relation;
         }
 
-        return relation with { Columns = Guess(relation.Name)?.Columns ?? [] };
+        return relation with { Columns = GetOrGuessColumns(relation.Name)?.Columns ?? [] };
     }
 
     /// <summary>
     /// Tools ask for a relation by the OID that an earlier response had, maybe from another node. So the OID is a hash of the name (FNV-1a). Where
     /// two names have the same hash, the second takes the next free number.
     /// </summary>
-    private static Dictionary<long, CatalogRelation> Number(
+    private static Dictionary<long, CatalogRelation> AssignOids(
         IEnumerable<string> names, long first, int step, Func<long, string, CatalogRelation> create)
     {
         const uint Range = 1_000_000_000;
@@ -230,15 +230,15 @@ internal sealed class PgCatalog : IPgCatalog
     }
 
     /// <summary>Planning and functions are synchronous.</summary>
-    private static T Wait<T>(Task<T> task) => task.GetAwaiter().GetResult();
+    private static T WaitForResult<T>(Task<T> task) => task.GetAwaiter().GetResult();
 
     private CatalogRelation CreateSourceRelation(long oid, string name) =>
-        CatalogRelation.Of(oid, ShownName(name), _sources.Sources[name].WithExactTypes(), IsDump);
+        CatalogRelation.FromSource(oid, GetDisplayName(name), _sources.Sources[name].WithExactTypes(), IsDump);
 
     private async Task<Dictionary<long, CatalogRelation>> ListTopicRelationsAsync()
     {
         var topics = IsDump ? [] : await Host.ListTopicsAsync();
-        return Number(topics, FirstTopicOid, step: 1, CreateTopicRelation);
+        return AssignOids(topics, FirstTopicOid, step: 1, CreateTopicRelation);
     }
 
     private static CatalogRelation CreateTopicRelation(long oid, string name) =>
@@ -246,52 +246,52 @@ internal sealed class PgCatalog : IPgCatalog
 
     private Source? FindSourceInSchema(string schema, string name) => schema switch
     {
-        PgSchemas.Public => FindDeclared(name),
-        PgSchemas.Topics => Guess(name)?.ToSource(Host.Schemas),
+        PgSchemas.Public => FindDeclaredSource(name),
+        PgSchemas.Topics => GetOrGuessColumns(name)?.ToSource(Host.Schemas),
         _ => null,
     };
 
-    private List<string> Candidates(string? schema) => schema is null ? SearchPath(withImplicit: true) : [schema];
+    private List<string> GetSchemasToSearch(string? schema) => schema is null ? GetSearchPath(withImplicit: true) : [schema];
 
     /// <summary>ORDERS is shown as orders, unless another source has that name.</summary>
-    private string ShownName(string name)
+    private string GetDisplayName(string name)
     {
-        var displayName = PgNames.Shown(name);
+        var displayName = PgNames.ToDisplayName(name);
         return _sources.Sources.ContainsKey(displayName) ? name : displayName;
     }
 
-    private Source? FindDeclared(string name) => new[] { name, name.ToUpperInvariant() }
+    private Source? FindDeclaredSource(string name) => new[] { name, name.ToUpperInvariant() }
         .Select(_sources.Sources.GetValueOrDefault)
-        .FirstOrDefault(source => source is not null && ShownName(source.Name) == name)?.WithExactTypes();
+        .FirstOrDefault(source => source is not null && GetDisplayName(source.Name) == name)?.WithExactTypes();
 
     private long? FindOid(string schema, string name) => schema switch
     {
         PgSchemas.Public => Sources.FirstOrDefault(source => source.Name == name)?.Oid
             ?? Keyed.FirstOrDefault(relation => relation.KeyName == name)?.IndexOid,
-        PgSchemas.Topics => Wait(_topics.Value).Values.FirstOrDefault(relation => relation.Name == name)?.Oid,
+        PgSchemas.Topics => WaitForResult(_topicsByOid.Value).Values.FirstOrDefault(relation => relation.Name == name)?.Oid,
         _ => SystemTable.All.GetValueOrDefault((schema, name))?.Relation.Oid,
     };
 
-    private string? RelationName(long oid)
+    private string? FindRelationName(long oid)
     {
         if ((Find(oid) ?? FindByIndex(oid)) is not { } relation)
         {
             return null;
         }
 
-        var name = PgNames.Quoted(relation.Oid == oid ? relation.Name : relation.KeyName);
+        var name = PgNames.QuoteIfNeeded(relation.Oid == oid ? relation.Name : relation.KeyName);
         return IsVisible(relation) ? name : $"{relation.Schema}.{name}";
     }
 
-    private TopicColumns? Guess(string topic)
+    private TopicColumns? GetOrGuessColumns(string topic)
     {
-        GuessAsync([topic]).GetAwaiter().GetResult();
-        return _guessed[topic];
+        GuessMissingColumnsAsync([topic]).GetAwaiter().GetResult();
+        return _guessedColumns[topic];
     }
 
-    private async Task GuessAsync(IEnumerable<string> topics)
+    private async Task GuessMissingColumnsAsync(IEnumerable<string> topics)
     {
-        var missing = topics.Where(topic => !_guessed.ContainsKey(topic)).Distinct().ToList();
+        var missing = topics.Where(topic => !_guessedColumns.ContainsKey(topic)).Distinct().ToList();
         if (missing.Count == 0)
         {
             return;
@@ -300,7 +300,7 @@ internal sealed class PgCatalog : IPgCatalog
         var guesses = await Host.GuessAsync(missing);
         foreach (var topic in missing)
         {
-            _guessed.TryAdd(topic, guesses.GetValueOrDefault(topic)?.ToColumns(topic));
+            _guessedColumns.TryAdd(topic, guesses.GetValueOrDefault(topic)?.ToColumns(topic));
         }
     }
 }

@@ -17,11 +17,11 @@ internal sealed record PgTypeEntry(int Oid, string Name, short Length, char Cate
 internal static class PgOids
 {
     /// <summary>PostgreSQL adds the length of a value's header to the modifiers of numeric and character types.</summary>
-    private const int Header = 4;
+    private const int HeaderBytes = 4;
 
     private const int MaxPrecision = 1000;
 
-    private static readonly PgTypeEntry[] Simple =
+    private static readonly PgTypeEntry[] NonArrayTypes =
     [
         new(16, "bool", 1, 'B', 1000, "boolean"),
         new(17, "bytea", -1, 'U', 1001, "bytea"),
@@ -68,8 +68,8 @@ internal static class PgOids
 
     public static IReadOnlyList<PgTypeEntry> All { get; } =
     [
-        .. Simple,
-        .. Simple.Where(item => item.ArrayOid != 0)
+        .. NonArrayTypes,
+        .. NonArrayTypes.Where(item => item.ArrayOid != 0)
             .Select(item => new PgTypeEntry(item.ArrayOid, $"_{item.Name}", -1, 'A', 0, $"{item.Shown}[]") { ItemOid = item.Oid }),
     ];
 
@@ -91,7 +91,7 @@ internal static class PgOids
     public static int ModifierOf(SqlType type) => type switch
     {
         ArrayType { Item: DecimalType item } => ModifierOf(item),
-        DecimalType { Precision: <= MaxPrecision } digits when type != PgTypes.Numeric => ((digits.Precision << 16) | digits.Scale) + Header,
+        DecimalType { Precision: <= MaxPrecision } digits when type != PgTypes.Numeric => ((digits.Precision << 16) | digits.Scale) + HeaderBytes,
         _ => -1,
     };
 
@@ -100,8 +100,8 @@ internal static class PgOids
     {
         null => oid == 0 ? "-" : "???",
         { IsArray: true } array => $"{Format(array.ItemOid, modifier)}[]",
-        { Name: "numeric" } when modifier >= Header => $"numeric({(modifier - Header) >> 16},{(modifier - Header) & 0xFFFF})",
-        { Name: "varchar" or "bpchar" } text when modifier >= Header => $"{text.Shown}({modifier - Header})",
+        { Name: "numeric" } when modifier >= HeaderBytes => $"numeric({(modifier - HeaderBytes) >> 16},{(modifier - HeaderBytes) & 0xFFFF})",
+        { Name: "varchar" or "bpchar" } text when modifier >= HeaderBytes => $"{text.Shown}({modifier - HeaderBytes})",
         { Name: "time" or "timestamp" or "timestamptz" } time when modifier >= 0 =>
             time.Shown.Insert(time.Shown.IndexOf(' ', StringComparison.Ordinal), $"({modifier})"),
         var other => other.Shown,

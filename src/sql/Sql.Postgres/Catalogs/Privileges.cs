@@ -14,19 +14,19 @@ internal static class Privileges
             foreach (var objectType in new[] { "text", "oid" })
             {
                 define($"has_{name}_privilege({objectType}, {columns}text) bool", (catalog, args) =>
-                    HoldsAny(args[^1]!, text => hasPrivilege(catalog, args[0]!, text)));
+                    HasAnyPrivilege(args[^1]!, text => hasPrivilege(catalog, args[0]!, text)));
                 foreach (var role in new[] { "name", "oid" })
                 {
                     define($"has_{name}_privilege({role}, {objectType}, {columns}text) bool", (catalog, args) =>
-                        IsUser(catalog, args[0]!) ? HoldsAny(args[^1]!, text => hasPrivilege(catalog, args[1]!, text)) : null);
+                        IsCurrentUser(catalog, args[0]!) ? HasAnyPrivilege(args[^1]!, text => hasPrivilege(catalog, args[1]!, text)) : null);
                 }
             }
         }
 
-        AddPrivilegeFunction("table", "", OnRelation);
-        AddPrivilegeFunction("any_column", "", OnRelation);
-        AddPrivilegeFunction("column", "text, ", OnRelation);
-        AddPrivilegeFunction("column", "int2, ", OnRelation);
+        AddPrivilegeFunction("table", "", HasRelationPrivilege);
+        AddPrivilegeFunction("any_column", "", HasRelationPrivilege);
+        AddPrivilegeFunction("column", "text, ", HasRelationPrivilege);
+        AddPrivilegeFunction("column", "int2, ", HasRelationPrivilege);
         AddPrivilegeFunction("schema", "", (_, schema, privilege) => HasSchemaPrivilege(schema, privilege));
         AddPrivilegeFunction("database", "", (_, _, privilege) => privilege == "CONNECT");
         AddPrivilegeFunction("type", "", (_, _, privilege) => privilege == "USAGE");
@@ -42,16 +42,16 @@ internal static class Privileges
         AddPrivilegeFunction("tablespace", "", (_, _, _) => false);
         foreach (var role in new[] { "name", "oid" })
         {
-            define($"pg_has_role({role}, text) bool", (catalog, args) => IsUser(catalog, args[0]!));
+            define($"pg_has_role({role}, text) bool", (catalog, args) => IsCurrentUser(catalog, args[0]!));
             foreach (var user in new[] { "name", "oid" })
             {
-                define($"pg_has_role({user}, {role}, text) bool", (catalog, args) => IsUser(catalog, args[0]!) ? IsUser(catalog, args[1]!) : null);
+                define($"pg_has_role({user}, {role}, text) bool", (catalog, args) => IsCurrentUser(catalog, args[0]!) ? IsCurrentUser(catalog, args[1]!) : null);
             }
         }
     }
 
     /// <summary>The user's rights as <c>relacl</c> has them. Null there would tell tools that the owner may update and delete.</summary>
-    public static List<object?>? ListOf(PgCatalog catalog, CatalogRelation relation)
+    public static List<object?>? CreateRelationAcl(PgCatalog catalog, CatalogRelation relation)
     {
         if (catalog.IsDump)
         {
@@ -66,11 +66,11 @@ internal static class Privileges
             return [];
         }
 
-        return [AclItems.Of(catalog, catalog.Roles[^1].Oid, letters, PgCatalog.OwnerOid)];
+        return [AclItems.Format(catalog, catalog.Roles[^1].Oid, letters, PgCatalog.OwnerOid)];
     }
 
     /// <summary>The rights of other users are not shown: for them the functions give null.</summary>
-    private static bool IsUser(PgCatalog catalog, object role) => role.Equals(catalog.Session.User) || role.Equals(catalog.Roles[^1].Oid);
+    private static bool IsCurrentUser(PgCatalog catalog, object role) => role.Equals(catalog.Session.User) || role.Equals(catalog.Roles[^1].Oid);
 
     private static bool? HasSchemaPrivilege(object schema, string privilege)
     {
@@ -88,7 +88,7 @@ internal static class Privileges
         return null;
     }
 
-    private static bool? OnRelation(PgCatalog catalog, object table, string privilege)
+    private static bool? HasRelationPrivilege(PgCatalog catalog, object table, string privilege)
     {
         var oid = table as long? ?? catalog.OidOf(PgTypes.RegClass, (string)table);
         if (catalog.Find(oid) is not { } relation)
@@ -105,7 +105,7 @@ internal static class Privileges
     }
 
     /// <param name="list">Comma-separated privileges. No user holds any with the grant option.</param>
-    private static bool? HoldsAny(object list, Func<string, bool?> hasPrivilege)
+    private static bool? HasAnyPrivilege(object list, Func<string, bool?> hasPrivilege)
     {
         var privileges = ((string)list).ToUpperInvariant().Split(',', StringSplitOptions.TrimEntries);
         return privileges.Select(NormalizeWithGrantOption).Select(hasPrivilege).Aggregate((left, right) => left | right);
@@ -115,9 +115,9 @@ internal static class Privileges
     {
         if (privilege.EndsWith(GrantOption, StringComparison.Ordinal))
         {
-            return AclItems.Checked(privilege[..^GrantOption.Length]) + GrantOption;
+            return AclItems.NormalizePrivilege(privilege[..^GrantOption.Length]) + GrantOption;
         }
 
-        return AclItems.Checked(privilege);
+        return AclItems.NormalizePrivilege(privilege);
     }
 }

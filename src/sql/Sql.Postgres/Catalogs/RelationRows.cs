@@ -39,7 +39,7 @@ internal static class RelationRows
                 ("relnatts", relation.Columns.Count),
                 ("relhasindex", relation.KeyCount > 0),
                 ("relreplident", replicaIdentity),
-                ("relacl", Privileges.ListOf(catalog, relation)),
+                ("relacl", Privileges.CreateRelationAcl(catalog, relation)),
             ];
             if (relation.KeyCount > 0)
             {
@@ -58,10 +58,10 @@ internal static class RelationRows
     }
 
     public static IEnumerable<Cells> Attributes(IEnumerable<CatalogRelation> relations) =>
-        relations.SelectMany(relation => relation.Columns.Select((column, index) => Attribute(relation.Oid, column, index)));
+        relations.SelectMany(relation => relation.Columns.Select((column, index) => CreateAttributeRow(relation.Oid, column, index)));
 
     public static IEnumerable<Cells> IndexAttributes(PgCatalog catalog) => catalog.Keyed.SelectMany(
-        table => table.Columns.Take(table.KeyCount).Select((column, index) => Attribute(table.IndexOid, column with { IsRequired = false }, index)));
+        table => table.Columns.Take(table.KeyCount).Select((column, index) => CreateAttributeRow(table.IndexOid, column with { IsRequired = false }, index)));
 
     /// <summary>The comments of topics' columns are left out, so that a list of tables with their comments samples no records.</summary>
     public static IEnumerable<Cells> Descriptions(PgCatalog catalog, IEnumerable<CatalogRelation> relations)
@@ -125,10 +125,10 @@ internal static class RelationRows
         ("indisvalid", true),
         ("indisready", true),
         ("indislive", true),
-        ("indkey", ForKeys(table, index => index + 1)),
-        ("indoption", ForKeys(table, _ => 0)),
-        ("indclass", ForKeys(table, _ => 0L)),
-        ("indcollation", ForKeys(table, index => TypeRows.CollationOf(PgOids.Of(table.Columns[index].Type)))),
+        ("indkey", MapKeyColumns(table, index => index + 1)),
+        ("indoption", MapKeyColumns(table, _ => 0)),
+        ("indclass", MapKeyColumns(table, _ => 0L)),
+        ("indcollation", MapKeyColumns(table, index => TypeRows.GetCollation(PgOids.Of(table.Columns[index].Type)))),
     ];
 
     public static Cells IndexByName(CatalogRelation table) =>
@@ -148,12 +148,12 @@ internal static class RelationRows
         ("confmatchtype", " "),
         ("conislocal", true),
         ("connoinherit", true),
-        ("conkey", ForKeys(table, index => index + 1)),
+        ("conkey", MapKeyColumns(table, index => index + 1)),
     ];
 
-    private static List<object?> ForKeys(CatalogRelation table, Func<int, object?> value) => [.. Enumerable.Range(0, table.KeyCount).Select(value)];
+    private static List<object?> MapKeyColumns(CatalogRelation table, Func<int, object?> value) => [.. Enumerable.Range(0, table.KeyCount).Select(value)];
 
-    private static Cells Attribute(long relationOid, CatalogColumn column, int index)
+    private static Cells CreateAttributeRow(long relationOid, CatalogColumn column, int index)
     {
         var type = PgOids.Of(column.Type);
         return
@@ -168,11 +168,11 @@ internal static class RelationRows
             ("attcacheoff", -1),
             ("atttypmod", PgOids.ModifierOf(column.Type)),
             ("attbyval", TypeRows.IsByValue(type)),
-            ("attalign", TypeRows.AlignmentOf(type)),
-            ("attstorage", TypeRows.StorageOf(type)),
+            ("attalign", TypeRows.GetAlignment(type)),
+            ("attstorage", TypeRows.GetStorageStrategy(type)),
             ("attnotnull", column.IsRequired),
             ("attislocal", true),
-            ("attcollation", TypeRows.CollationOf(type)),
+            ("attcollation", TypeRows.GetCollation(type)),
         ];
     }
 }

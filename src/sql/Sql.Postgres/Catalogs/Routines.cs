@@ -14,7 +14,7 @@ internal sealed record Routine(long Oid, string Name, IReadOnlyList<PgTypeEntry>
     public string Returns => Form is { IsTable: true } ? $"SETOF {Result.Shown}" : Result.Shown;
 
     /// <summary>As a <c>regprocedure</c> shows it.</summary>
-    public string Signature => $"{PgNames.Quoted(Name)}({string.Join(',', Parameters.Select(type => type.Shown))})";
+    public string Signature => $"{PgNames.QuoteIfNeeded(Name)}({string.Join(',', Parameters.Select(type => type.Shown))})";
 
     private string FormatParameter(PgTypeEntry type, int index)
     {
@@ -59,7 +59,7 @@ internal static class Routines
 
     /// <summary>The input or output function of a type. Drivers recognize arrays by these.</summary>
     /// <param name="suffix"><c>in</c>, <c>out</c>, <c>recv</c> or <c>send</c>.</param>
-    public static long OidOf(PgTypeEntry type, string suffix) => ByName[NameOf(type, suffix)].First().Oid;
+    public static long GetIoFunctionOid(PgTypeEntry type, string suffix) => ByName[GetIoFunctionName(type, suffix)].First().Oid;
 
     public static IEnumerable<Cells> Rows() => All.Select(CreateRow);
 
@@ -90,40 +90,40 @@ internal static class Routines
 
     private static Routine[] CreateAllRoutines()
     {
-        var ioFunctions = PgOids.All.SelectMany(OfType).DistinctBy(routine => routine.Name);
+        var ioFunctions = PgOids.All.SelectMany(CreateIoFunctions).DistinctBy(routine => routine.Name);
         var functionsWithoutOperators = PgFunctions.All.Forms
             .Where(entry => entry.Name[0] is '_' or (>= 'A' and <= 'Z'))
-            .Select(entry => Of(entry.Name, entry.Form));
+            .Select(entry => CreateRoutine(entry.Name, entry.Form));
         var routines = ioFunctions.Concat(functionsWithoutOperators);
         return [.. routines.Select((routine, index) => routine with { Oid = FirstOid + index })];
     }
 
-    private static Routine Of(string name, PgForm form)
+    private static Routine CreateRoutine(string name, PgForm form)
     {
-        var parameters = form.Parameters.Select(EntryOf).ToArray();
-        var result = form.ResultOf is null ? EntryOf(form.Result) : Entry("record");
+        var parameters = form.Parameters.Select(GetTypeEntry).ToArray();
+        var result = form.ResultOf is null ? GetTypeEntry(form.Result) : GetTypeByName("record");
         return new Routine(Oid: 0, name.ToLowerInvariant(), parameters, result, form);
     }
 
-    private static PgTypeEntry EntryOf(SqlType type) => type is AnyType any ? Entry(any.Name) : PgOids.Of(type);
+    private static PgTypeEntry GetTypeEntry(SqlType type) => type is AnyType any ? GetTypeByName(any.Name) : PgOids.Of(type);
 
-    private static PgTypeEntry Entry(string name) => PgOids.Find(name)!;
+    private static PgTypeEntry GetTypeByName(string name) => PgOids.Find(name)!;
 
-    private static IEnumerable<Routine> OfType(PgTypeEntry type)
+    private static IEnumerable<Routine> CreateIoFunctions(PgTypeEntry type)
     {
-        var value = type.IsArray ? Entry("anyarray") : type;
-        PgTypeEntry[] extraParameters = type.IsArray ? [Entry("oid"), Entry("int4")] : [];
+        var value = type.IsArray ? GetTypeByName("anyarray") : type;
+        PgTypeEntry[] extraParameters = type.IsArray ? [GetTypeByName("oid"), GetTypeByName("int4")] : [];
         return
         [
-            new(0, NameOf(type, "in"), [Entry("cstring"), .. extraParameters], value, null),
-            new(0, NameOf(type, "out"), [value], Entry("cstring"), null),
-            new(0, NameOf(type, "recv"), [Entry("internal"), .. extraParameters], value, null),
-            new(0, NameOf(type, "send"), [value], Entry("bytea"), null),
+            new(0, GetIoFunctionName(type, "in"), [GetTypeByName("cstring"), .. extraParameters], value, null),
+            new(0, GetIoFunctionName(type, "out"), [value], GetTypeByName("cstring"), null),
+            new(0, GetIoFunctionName(type, "recv"), [GetTypeByName("internal"), .. extraParameters], value, null),
+            new(0, GetIoFunctionName(type, "send"), [value], GetTypeByName("bytea"), null),
         ];
     }
 
     /// <summary>PostgreSQL's names are irregular: it has <c>int4in</c>, but <c>numeric_in</c>.</summary>
-    private static string NameOf(PgTypeEntry type, string suffix) => type switch
+    private static string GetIoFunctionName(PgTypeEntry type, string suffix) => type switch
     {
         { IsArray: true } => $"array_{suffix}",
         { Category: 'B' or 'S' or 'A' or 'X' } => type.Name + suffix,

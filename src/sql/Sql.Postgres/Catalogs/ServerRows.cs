@@ -12,16 +12,16 @@ internal static class ServerRows
 
     public static IReadOnlyList<(long Oid, string Name)> Collations { get; } = [(TypeRows.DefaultCollation, "default"), (950, "C"), (951, "POSIX")];
 
-    public static IEnumerable<Cells> Of(string table, PgCatalog catalog) => table switch
+    public static IEnumerable<Cells> GetRows(string table, PgCatalog catalog) => table switch
     {
-        "pg_namespace" => catalog.Schemas.Select(schema => Schema(catalog, schema.Oid, schema.Name)),
-        "pg_database" => [Database(catalog)],
+        "pg_namespace" => catalog.Schemas.Select(schema => CreateSchemaRow(catalog, schema.Oid, schema.Name)),
+        "pg_database" => [CreateDatabaseRow(catalog)],
         "pg_tablespace" => [[("oid", Tablespace), ("spcname", "pg_default"), ("spcowner", PgCatalog.OwnerOid)]],
         "pg_am" =>
             [[("oid", RelationRows.Heap), ("amname", "heap"), ("amtype", "t")], [("oid", RelationRows.Btree), ("amname", "btree"), ("amtype", "i")]],
         "pg_language" => [[("oid", TypeRows.InternalLanguage), ("lanname", "internal"), ("lanowner", PgCatalog.OwnerOid)]],
-        "pg_collation" => Collations.Select(entry => Collation(entry.Oid, entry.Name, entry.Oid == TypeRows.DefaultCollation ? "d" : "c")),
-        "pg_roles" or "pg_authid" => catalog.Roles.Select(role => Role(role.Oid, role.Name, role.Name == catalog.Session.User)),
+        "pg_collation" => Collations.Select(entry => CreateCollationRow(entry.Oid, entry.Name, entry.Oid == TypeRows.DefaultCollation ? "d" : "c")),
+        "pg_roles" or "pg_authid" => catalog.Roles.Select(role => CreateRoleRow(role.Oid, role.Name, role.Name == catalog.Session.User)),
         "pg_user" or "pg_shadow" => catalog.Roles.Select(Cells (role) =>
         [
             ("usename", role.Name),
@@ -34,20 +34,20 @@ internal static class ServerRows
         "pg_stat_database" or "pg_stat_database_conflicts" => [[("datid", PgCatalog.DatabaseOid), ("datname", catalog.Session.Database)]],
         "pg_timezone_abbrevs" => PgZones.Abbreviations.Select(Cells (zone) =>
             [("abbrev", zone.Key), ("utc_offset", new Interval(0, 0, zone.Value * PgTimes.Minute)), ("is_dst", IsSummerTime(zone.Key))]),
-        "pg_timezone_names" => TimeZoneInfo.GetSystemTimeZones(skipSorting: true).Select(zone => Zone(zone, catalog.Session.TransactionStart)),
-        _ => SessionRows.Of(table, catalog),
+        "pg_timezone_names" => TimeZoneInfo.GetSystemTimeZones(skipSorting: true).Select(zone => CreateTimeZoneRow(zone, catalog.Session.TransactionStart)),
+        _ => SessionRows.GetRows(table, catalog),
     };
 
     private static bool IsSummerTime(string abbreviation) => abbreviation is [.., 'D', 'T'] or "WEST" or "CEST" or "EEST" or "BST";
 
-    private static Cells Schema(PgCatalog catalog, long oid, string name)
+    private static Cells CreateSchemaRow(PgCatalog catalog, long oid, string name)
     {
         var owner = name == PgSchemas.Public && catalog.IsDump ? Dumps.SchemaOwner.Oid : PgCatalog.OwnerOid;
-        List<object?> acl = [AclItems.Of(catalog, owner, "UC", owner), AclItems.Of(catalog, 0, "U", owner)];
+        List<object?> acl = [AclItems.Format(catalog, owner, "UC", owner), AclItems.Format(catalog, 0, "U", owner)];
         return [("oid", oid), ("nspname", name), ("nspowner", owner), ("nspacl", name == PgSchemas.Public ? acl : null)];
     }
 
-    private static Cells Database(PgCatalog catalog) =>
+    private static Cells CreateDatabaseRow(PgCatalog catalog) =>
     [
         ("oid", PgCatalog.DatabaseOid),
         ("datname", catalog.Session.Database),
@@ -61,7 +61,7 @@ internal static class ServerRows
         ("datctype", "C"),
     ];
 
-    private static Cells Collation(long oid, string name, string provider) =>
+    private static Cells CreateCollationRow(long oid, string name, string provider) =>
     [
         ("oid", oid),
         ("collname", name),
@@ -72,7 +72,7 @@ internal static class ServerRows
         ("collencoding", -1),
     ];
 
-    private static Cells Role(long oid, string name, bool canLogIn) =>
+    private static Cells CreateRoleRow(long oid, string name, bool canLogIn) =>
     [
         ("oid", oid),
         ("rolname", name),
@@ -86,7 +86,7 @@ internal static class ServerRows
         ("rolbypassrls", false),
     ];
 
-    private static Cells Zone(TimeZoneInfo zone, DateTimeOffset now) =>
+    private static Cells CreateTimeZoneRow(TimeZoneInfo zone, DateTimeOffset now) =>
     [
         ("name", zone.Id),
         ("utc_offset", new Interval(0, 0, zone.GetUtcOffset(now).Ticks / TimeSpan.TicksPerMicrosecond)),

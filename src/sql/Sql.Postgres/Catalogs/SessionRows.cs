@@ -5,17 +5,17 @@ namespace Milena.Sql.Postgres.Catalogs;
 /// <summary>The rows of pg_catalog that describe the session. A user sees no other sessions.</summary>
 internal static class SessionRows
 {
-    public static IEnumerable<Cells> Of(string table, PgCatalog catalog) => table switch
+    public static IEnumerable<Cells> GetRows(string table, PgCatalog catalog) => table switch
     {
-        "pg_settings" => catalog.Session.SettingNames.Order(StringComparer.OrdinalIgnoreCase).Select(name => Setting(catalog.Session, name)),
-        "pg_stat_activity" => [Activity(catalog)],
+        "pg_settings" => catalog.Session.SettingNames.Order(StringComparer.OrdinalIgnoreCase).Select(name => CreateSettingRow(catalog.Session, name)),
+        "pg_stat_activity" => [CreateActivityRow(catalog)],
         "pg_stat_gssapi" => [[("pid", catalog.Session.ProcessId), ("gss_authenticated", false), ("encrypted", false)]],
         "pg_prepared_statements" => catalog.Session.Statements.Select(Cells (statement) =>
         [
             ("name", statement.Name),
             ("statement", statement.Text),
-            ("parameter_types", OidsOf(statement.Parameters)),
-            ("result_types", statement.Results is null ? null : OidsOf(statement.Results)),
+            ("parameter_types", GetTypeOids(statement.Parameters)),
+            ("result_types", statement.Results is null ? null : GetTypeOids(statement.Results)),
             ("from_sql", statement.Text.StartsWith("PREPARE", StringComparison.OrdinalIgnoreCase)),
         ]),
         "pg_cursors" => catalog.Session.Cursors.Select(Cells (cursor) =>
@@ -29,9 +29,9 @@ internal static class SessionRows
         _ => [],
     };
 
-    private static List<object?> OidsOf(IEnumerable<SqlType> types) => [.. types.Select(type => (long)PgOids.Of(type).Oid)];
+    private static List<object?> GetTypeOids(IEnumerable<SqlType> types) => [.. types.Select(type => (long)PgOids.Of(type).Oid)];
 
-    private static Cells Setting(IPgSession session, string name)
+    private static Cells CreateSettingRow(IPgSession session, string name)
     {
         var value = session.Setting(name);
         var info = session.Describe(name);
@@ -60,7 +60,7 @@ internal static class SessionRows
         ];
     }
 
-    private static Cells Activity(PgCatalog catalog) =>
+    private static Cells CreateActivityRow(PgCatalog catalog) =>
     [
         ("datid", PgCatalog.DatabaseOid),
         ("datname", catalog.Session.Database),

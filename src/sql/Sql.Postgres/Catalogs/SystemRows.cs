@@ -29,27 +29,27 @@ internal sealed class SystemRows(PgCatalog catalog, SystemTable table)
         var name = table.Relation.Name;
         var rows = name switch
         {
-            "pg_attribute" => RelationRows.Attributes(await catalog.DescribeAsync(await WantedAsync()))
+            "pg_attribute" => RelationRows.Attributes(await catalog.DescribeAsync(await ListMatchingRelationsAsync()))
                 .Concat(RelationRows.IndexAttributes(catalog)),
             "pg_class" => RelationRows.Classes(catalog, await catalog.ListAsync()),
             "pg_description" => RelationRows.Descriptions(catalog, await catalog.ListAsync()),
             "pg_views" => RelationRows.Views(await catalog.ListAsync()),
             "pg_tables" => RelationRows.Tables(await catalog.ListAsync()),
-            "columns" => InformationRows.Columns(catalog, await catalog.DescribeAsync(await WantedAsync())),
+            "columns" => InformationRows.Columns(catalog, await catalog.DescribeAsync(await ListMatchingRelationsAsync())),
             "tables" => InformationRows.Tables(catalog, await catalog.ListAsync()),
             "views" => InformationRows.Views(catalog, await catalog.ListAsync()),
             "table_privileges" or "role_table_grants" => InformationRows.Privileges(catalog, await catalog.ListAsync()),
             "column_privileges" or "role_column_grants" =>
-                InformationRows.ColumnPrivileges(catalog, await catalog.DescribeAsync(await WantedAsync())),
-            _ => WithoutTopics(name),
+                InformationRows.ColumnPrivileges(catalog, await catalog.DescribeAsync(await ListMatchingRelationsAsync())),
+            _ => GetRowsWithoutListingTopics(name),
         };
         foreach (var cells in rows)
         {
-            yield return table.RowOf(cells);
+            yield return table.CreateRow(cells);
         }
     }
 
-    private IEnumerable<Cells> WithoutTopics(string name) => name switch
+    private IEnumerable<Cells> GetRowsWithoutListingTopics(string name) => name switch
     {
         "pg_type" => TypeRows.Types(),
         "pg_range" => TypeRows.Ranges(),
@@ -71,10 +71,10 @@ internal sealed class SystemRows(PgCatalog catalog, SystemTable table)
         "table_constraints" => InformationRows.Constraints(catalog),
         "key_column_usage" => InformationRows.KeyColumns(catalog, withPosition: true),
         "constraint_column_usage" => InformationRows.KeyColumns(catalog, withPosition: false),
-        _ => ServerRows.Of(name, catalog),
+        _ => ServerRows.GetRows(name, catalog),
     };
 
-    private async Task<IReadOnlyList<CatalogRelation>> WantedAsync()
+    private async Task<IReadOnlyList<CatalogRelation>> ListMatchingRelationsAsync()
     {
         var relations = await catalog.ListAsync();
         return [.. relations.Where(relation => _conditions.TrueForAll(condition => condition(relation)))];

@@ -6,7 +6,7 @@ namespace Milena.Sql.Postgres.Catalogs;
 internal sealed class SystemTable
 {
     /// <summary>The transaction ID that PostgreSQL gives to rows that are visible to every transaction.</summary>
-    private const long Frozen = 2;
+    private const long FrozenTransactionId = 2;
 
     private readonly Dictionary<string, int> _positions;
     private readonly object?[] _defaults;
@@ -24,11 +24,11 @@ internal sealed class SystemTable
             Columns = columns,
         };
         _positions = columns.Index().ToDictionary(column => column.Item.Name, column => column.Index);
-        var defaults = columns.ConvertAll(column => column.IsRequired ? DefaultOf(column.Type) : null);
+        var defaults = columns.ConvertAll(column => column.IsRequired ? GetDefaultValue(column.Type) : null);
         if (Relation.IsTable)
         {
             Columns = [.. columns, new("tableoid", PgTypes.Oid), new("xmin", PgTypes.Xid)];
-            _defaults = [.. defaults, Relation.Oid, Frozen];
+            _defaults = [.. defaults, Relation.Oid, FrozenTransactionId];
         }
         else
         {
@@ -38,7 +38,7 @@ internal sealed class SystemTable
     }
 
     public static IReadOnlyDictionary<(string Schema, string Name), SystemTable> All { get; } =
-        DefinitionFile.Entries("SystemTables.txt").Select(entry => new SystemTable(entry))
+        DefinitionFile.ReadEntries("SystemTables.txt").Select(entry => new SystemTable(entry))
             .ToDictionary(table => (table.Relation.Schema, table.Relation.Name));
 
     public CatalogRelation Relation { get; }
@@ -49,7 +49,7 @@ internal sealed class SystemTable
     public static long OidOf(string name) => All[(PgSchemas.Catalog, name)].Relation.Oid;
 
     /// <summary>A row with these values. The other columns have their defaults.</summary>
-    public object?[] RowOf((string Column, object? Value)[] cells)
+    public object?[] CreateRow((string Column, object? Value)[] cells)
     {
         var row = (object?[])_defaults.Clone();
         foreach (var (column, value) in cells)
@@ -63,11 +63,11 @@ internal sealed class SystemTable
     private static CatalogColumn ParseColumn(string definition)
     {
         var parts = definition.Split(':');
-        var type = DefinitionFile.TypeOf(parts[1].TrimEnd('!'));
+        var type = DefinitionFile.ParseType(parts[1].TrimEnd('!'));
         return new CatalogColumn(parts[0], type) { IsRequired = parts[1].EndsWith('!') };
     }
 
-    private static object? DefaultOf(SqlType type) => PgOids.Of(type) switch
+    private static object? GetDefaultValue(SqlType type) => PgOids.Of(type) switch
     {
         { Name: "bool" } => false,
         { Name: "int2" or "int4" } => 0,

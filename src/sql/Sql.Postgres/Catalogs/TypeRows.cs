@@ -8,7 +8,7 @@ internal static class TypeRows
     public const long DefaultCollation = 100;
     public const long InternalLanguage = 12;
 
-    public static long CollationOf(PgTypeEntry type)
+    public static long GetCollation(PgTypeEntry type)
     {
         var scalarType = type.IsArray ? PgOids.Find(type.ItemOid)! : type;
         return scalarType.Category == 'S' ? DefaultCollation : 0;
@@ -17,10 +17,10 @@ internal static class TypeRows
     public static bool IsByValue(PgTypeEntry type) => type.Length is > 0 and <= 8;
 
     /// <summary>As in <c>typalign</c>: c for char, s for short, i for int, d for double.</summary>
-    public static string AlignmentOf(PgTypeEntry type) => type.Length switch { 1 or 64 => "c", 2 => "s", 8 => "d", _ => "i" };
+    public static string GetAlignment(PgTypeEntry type) => type.Length switch { 1 or 64 => "c", 2 => "s", 8 => "d", _ => "i" };
 
     /// <summary>As in <c>typstorage</c>: x for extended, p for plain.</summary>
-    public static string StorageOf(PgTypeEntry type) => type.Length == -1 ? "x" : "p";
+    public static string GetStorageStrategy(PgTypeEntry type) => type.Length == -1 ? "x" : "p";
 
     public static IEnumerable<Cells> Types() => PgOids.All.Select(Cells (type) =>
     [
@@ -30,27 +30,27 @@ internal static class TypeRows
         ("typowner", PgCatalog.OwnerOid),
         ("typlen", (int)type.Length),
         ("typbyval", IsByValue(type)),
-        ("typtype", KindOf(type)),
+        ("typtype", GetTypeKind(type)),
         ("typcategory", type.Category.ToString()),
         ("typisdefined", true),
         ("typdelim", ","),
         ("typelem", (long)type.ItemOid),
         ("typarray", (long)type.ArrayOid),
-        ("typinput", Routines.OidOf(type, "in")),
-        ("typoutput", Routines.OidOf(type, "out")),
-        ("typreceive", Routines.OidOf(type, "recv")),
-        ("typsend", Routines.OidOf(type, "send")),
-        ("typalign", AlignmentOf(type)),
-        ("typstorage", StorageOf(type)),
+        ("typinput", Routines.GetIoFunctionOid(type, "in")),
+        ("typoutput", Routines.GetIoFunctionOid(type, "out")),
+        ("typreceive", Routines.GetIoFunctionOid(type, "recv")),
+        ("typsend", Routines.GetIoFunctionOid(type, "send")),
+        ("typalign", GetAlignment(type)),
+        ("typstorage", GetStorageStrategy(type)),
         ("typtypmod", -1),
-        ("typcollation", CollationOf(type)),
+        ("typcollation", GetCollation(type)),
     ]);
 
     public static IEnumerable<Cells> Ranges() => AbsentTypes.Ranges.Select(
         Cells (type) => [("rngtypid", type.Range), ("rngsubtype", type.Bound), ("rngmultitypid", type.Multirange)]);
 
     /// <summary>As in <c>typtype</c>: p for a pseudo-type, r for a range, m for a multirange, b for a base type.</summary>
-    private static string KindOf(PgTypeEntry type) => type.Category switch
+    private static string GetTypeKind(PgTypeEntry type) => type.Category switch
     {
         'P' or 'X' => "p",
         'R' => type.Name.EndsWith("multirange", StringComparison.Ordinal) ? "m" : "r",

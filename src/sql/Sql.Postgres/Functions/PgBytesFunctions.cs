@@ -17,9 +17,9 @@ internal static class PgBytesFunctions
             return (byte[])[.. left, .. right];
         });
         all.Add("length|octet_length(bytea) int4", (byte[] bytes) => bytes.Length);
-        all.Add("substring|substr(bytea, int4) bytea", (byte[] bytes, int from) => Part(bytes, from, long.MaxValue));
+        all.Add("substring|substr(bytea, int4) bytea", (byte[] bytes, int from) => SliceBytes(bytes, from, long.MaxValue));
         all.Add("substring|substr(bytea, int4, int4) bytea", (byte[] bytes, int from, int count) =>
-            Part(bytes, from, PgTextFunctions.EndOf(from, count)));
+            SliceBytes(bytes, from, PgTextFunctions.GetSubstringEnd(from, count)));
         all.Add("position(bytea, bytea) int4", (byte[] bytes, byte[] wanted) => bytes.AsSpan().IndexOf(wanted) + 1);
         all.Add("get_byte(bytea, int4) int4", (byte[] bytes, int index) => GetByte(bytes, index));
         all.Add("md5(text) text", (string text) => Convert.ToHexStringLower(MD5.HashData(Encoding.UTF8.GetBytes(text))));
@@ -27,19 +27,19 @@ internal static class PgBytesFunctions
         all.Add("sha256(bytea) bytea", (byte[] bytes) => SHA256.HashData(bytes));
         all.Add("sha512(bytea) bytea", (byte[] bytes) => SHA512.HashData(bytes));
         all.Add("convert_from(bytea, name) text", (byte[] bytes, string encoding) =>
-            IsUtf8(encoding) ? PgText.OfUtf8(bytes) : Encoding.Latin1.GetString(bytes));
+            IsUtf8(encoding) ? PgText.DecodeUtf8(bytes) : Encoding.Latin1.GetString(bytes));
         all.Add<string, string>("convert_to(text, name) bytea", ConvertToEncoding);
-        all.Add<byte[], string>("encode(bytea, text) text", Encode);
+        all.Add<byte[], string>("encode(bytea, text) text", EncodeBytes);
         all.Define("decode(text, text) bytea", (call, values) => ((string)values[1]!).ToLowerInvariant() switch
         {
             "hex" => PgText.Parse($@"\x{values[0]}", SqlType.Bytes, call.Context),
             "escape" => PgText.Parse((string)values[0]!, SqlType.Bytes, call.Context),
             "base64" => DecodeBase64((string)values[0]!),
-            var other => throw Unknown(other),
+            var other => throw CreateUnknownEncodingError(other),
         });
     }
 
-    private static byte[] Part(byte[] bytes, int from, long end)
+    private static byte[] SliceBytes(byte[] bytes, int from, long end)
     {
         var startIndex = (int)Math.Clamp(from - 1L, 0, bytes.Length);
         var endIndex = (int)Math.Clamp(end, 0, bytes.Length);
@@ -85,10 +85,10 @@ internal static class PgBytesFunctions
     {
         "UTF8" or "UTF-8" or "UNICODE" => true,
         "LATIN1" or "ISO-8859-1" => false,
-        _ => throw Unknown(encoding),
+        _ => throw CreateUnknownEncodingError(encoding),
     };
 
-    private static string Encode(byte[] bytes, string format)
+    private static string EncodeBytes(byte[] bytes, string format)
     {
         PgText.CheckLength(bytes.Length);
         Allocations.ReserveParts(format.Equals("escape", StringComparison.OrdinalIgnoreCase) ? bytes.Length : 0);
@@ -97,7 +97,7 @@ internal static class PgBytesFunctions
             "hex" => Convert.ToHexStringLower(bytes),
             "base64" => string.Concat(bytes.Chunk(BytesPerBase64Line).Select(EncodeBase64Line)),
             "escape" => string.Concat(bytes.Select(EscapeByte)),
-            _ => throw Unknown(format),
+            _ => throw CreateUnknownEncodingError(format),
         };
     }
 
@@ -114,5 +114,5 @@ internal static class PgBytesFunctions
         _ => $"{(char)value}",
     };
 
-    private static SqlException Unknown(string encoding) => SqlError.Of(SqlError.InvalidParameterValue, $"unrecognized encoding: \"{encoding}\"");
+    private static SqlException CreateUnknownEncodingError(string encoding) => SqlError.Of(SqlError.InvalidParameterValue, $"unrecognized encoding: \"{encoding}\"");
 }

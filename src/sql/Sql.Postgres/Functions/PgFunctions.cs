@@ -38,11 +38,11 @@ internal sealed class PgFunctions
     private const int CastToOtherTypeCost = 1010;
 
     private static readonly SqlType Any = new AnyType("any");
-    private static readonly SqlType Single = new AnyType("anynonarray");
-    private static readonly SqlType Element = new AnyType("anyelement");
-    private static readonly SqlType Elements = new AnyType("anyarray");
+    private static readonly SqlType AnyNonArray = new AnyType("anynonarray");
+    private static readonly SqlType AnyElement = new AnyType("anyelement");
+    private static readonly SqlType AnyArray = new AnyType("anyarray");
 
-    private static readonly Lazy<PgFunctions> Instance = new(Create);
+    private static readonly Lazy<PgFunctions> Instance = new(CreateWithBuiltIns);
 
     private readonly Dictionary<string, List<PgForm>> _byName = [];
 
@@ -71,15 +71,15 @@ internal sealed class PgFunctions
         if (returns[^1].Contains(':', StringComparison.Ordinal))
         {
             var fields = returns.Where(word => word != "setof").Select(field => field.Split(':'));
-            var row = new StructType([.. fields.Select(parts => (parts[0], TypeOf(parts[1])))]);
+            var row = new StructType([.. fields.Select(parts => (parts[0], ParseType(parts[1])))]);
             result = _ => row;
         }
 
         var typeNames = parameters.TrimEnd('.').Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         var form = new PgForm(
-            Parameters: [.. typeNames.Select(TypeOf)],
+            Parameters: [.. typeNames.Select(ParseType)],
             IsVariadic: parameters.EndsWith('.'),
-            Result: result is null ? TypeOf(returns[^1]) : Any,
+            Result: result is null ? ParseType(returns[^1]) : Any,
             IsTable: returns is ["setof", ..],
             body)
         { AcceptsNull = takesNull, IsVolatile = isVolatile, ResultOf = result };
@@ -122,7 +122,7 @@ internal sealed class PgFunctions
             }
 
             var declared = arguments.Select((_, index) => form.Parameters[Math.Min(index, form.Parameters.Length - 1)]).ToArray();
-            if (ElementOf(declared, arguments) is not { } element)
+            if (InferElementType(declared, arguments) is not { } element)
             {
                 continue;
             }
@@ -146,7 +146,7 @@ internal sealed class PgFunctions
         return (chosen with { Body = (call, values) => guard.Call(values, call, body) }, parameters, result);
     }
 
-    private static PgFunctions Create()
+    private static PgFunctions CreateWithBuiltIns()
     {
         var all = new PgFunctions();
         PgArrayFunctions.AddTo(all);
@@ -165,13 +165,13 @@ internal sealed class PgFunctions
         return all;
     }
 
-    private static SqlType TypeOf(string name) => name switch
+    private static SqlType ParseType(string name) => name switch
     {
         "any" => Any,
-        "anynonarray" => Single,
-        "anyelement" => Element,
-        "anyarray" => Elements,
-        [.. var item, '[', ']'] => new ArrayType(TypeOf(item)),
+        "anynonarray" => AnyNonArray,
+        "anyelement" => AnyElement,
+        "anyarray" => AnyArray,
+        [.. var item, '[', ']'] => new ArrayType(ParseType(item)),
         _ => PgTypes.Find(name) ?? throw new InvalidOperationException($"A signature has the unknown type {name}."),
     };
 
@@ -180,38 +180,38 @@ internal sealed class PgFunctions
 
     private static SqlType ResolvePolymorphicType(SqlType declared, SqlType? argument, SqlType element)
     {
-        if (declared == Any || declared == Single)
+        if (declared == Any || declared == AnyNonArray)
         {
             return argument ?? SqlType.String;
         }
 
-        if (declared == Element)
+        if (declared == AnyElement)
         {
             return element;
         }
 
-        return declared == Elements ? new ArrayType(element) : declared;
+        return declared == AnyArray ? new ArrayType(element) : declared;
     }
 
     /// <summary>The type that <c>anyelement</c> stands for in a call; null if the arguments agree on none.</summary>
-    private static SqlType? ElementOf(SqlType[] parameters, SqlType?[] arguments)
+    private static SqlType? InferElementType(SqlType[] parameters, SqlType?[] arguments)
     {
         SqlType? element = null;
         foreach (var (parameter, argument) in parameters.Zip(arguments))
         {
-            if (parameter == Single && argument is ArrayType)
+            if (parameter == AnyNonArray && argument is ArrayType)
             {
                 return null;
             }
 
-            var usesElementType = parameter == Element || parameter == Elements;
+            var usesElementType = parameter == AnyElement || parameter == AnyArray;
             if (argument is null || !usesElementType)
             {
                 continue;
             }
 
-            var candidate = parameter == Element ? argument : PgTypes.ItemOf(argument);
-            element = candidate is null ? null : PgCasts.Common(element, candidate);
+            var candidate = parameter == AnyElement ? argument : PgTypes.ItemOf(argument);
+            element = candidate is null ? null : PgCasts.FindCommonType(element, candidate);
             if (element is null)
             {
                 return null;
@@ -227,7 +227,7 @@ internal sealed class PgFunctions
         var total = 0;
         for (var i = 0; i < arguments.Length; i++)
         {
-            if (CostOf(arguments[i], resolved[i], operandType) is not { } cost)
+            if (GetArgumentCost(arguments[i], resolved[i], operandType) is not { } cost)
             {
                 return null;
             }
@@ -244,7 +244,7 @@ internal sealed class PgFunctions
 
     /// <summary>As in PostgreSQL, a cast prefers the widest type of a kind, and a literal prefers text.</summary>
     /// <returns>Null if the argument needs an explicit cast.</returns>
-    private static int? CostOf(SqlType? argument, SqlType parameter, SqlType? operandType)
+    private static int? GetArgumentCost(SqlType? argument, SqlType parameter, SqlType? operandType)
     {
         if (argument is null)
         {

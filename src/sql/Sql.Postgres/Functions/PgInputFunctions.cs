@@ -11,10 +11,10 @@ internal static partial class PgInputFunctions
 
     public static void AddTo(PgFunctions all)
     {
-        all.Define("pg_input_is_valid(text, text) bool", (call, values) => ErrorOf(call, values) is null);
+        all.Define("pg_input_is_valid(text, text) bool", (call, values) => FindInputError(call, values) is null);
         all.Define("pg_input_error_info(text, text) message:text detail:text hint:text sql_error_code:text", (call, values) =>
-            ErrorOf(call, values) is { } error ? new object?[] { error.Message, null, null, error.State } : new object?[4]);
-        all.Add("pg_size_bytes(text) int8", (string text) => BytesOf(text));
+            FindInputError(call, values) is { } error ? new object?[] { error.Message, null, null, error.State } : new object?[4]);
+        all.Add("pg_size_bytes(text) int8", (string text) => ParseSizeInBytes(text));
         all.Add("pg_options_to_table(text[]) setof option_name:text option_value:text", (List<object?> options) =>
             options.OfType<string>().Select(option => option.Split('=', 2))
                 .Select(object? (parts) => new object?[] { parts[0], parts.ElementAtOrDefault(1) }));
@@ -31,7 +31,7 @@ internal static partial class PgInputFunctions
         return "\"default\"";
     }
 
-    private static SqlException? ErrorOf(PgCall call, object?[] values)
+    private static SqlException? FindInputError(PgCall call, object?[] values)
     {
         var text = (string)values[0]!;
         var (type, length) = PgParser.ParseType((string)values[1]!);
@@ -52,11 +52,11 @@ internal static partial class PgInputFunctions
         }
         catch (Exception e) when (PgErrors.IsValueError(e))
         {
-            return PgErrors.Of(e);
+            return PgErrors.Translate(e);
         }
     }
 
-    private static long BytesOf(string text)
+    private static long ParseSizeInBytes(string text)
     {
         var parts = Size().Match(text);
         var unit = parts.Groups[2].Value.ToLowerInvariant();

@@ -11,22 +11,22 @@ internal static class PgJsonFunctions
     {
         AddSharedFunctions(all, "jsonb", isBinary: true);
         AddSharedFunctions(all, "json", isBinary: false);
-        all.Define("row_to_json|array_to_json(any) json", (call, values) => PgJson.Of(values[0], call.Types[0], call.Context, isBinary: false));
+        all.Define("row_to_json|array_to_json(any) json", (call, values) => PgJson.Serialize(values[0], call.Types[0], call.Context, isBinary: false));
         all.Add("@>(jsonb, jsonb) bool", (string whole, string part) => Contains(PgJson.Parse(whole), PgJson.Parse(part), isTop: true));
         all.Add("<@(jsonb, jsonb) bool", (string part, string whole) => Contains(PgJson.Parse(whole), PgJson.Parse(part), isTop: true));
-        all.Add("?(jsonb, text) bool", (string json, string key) => KeysOf(json).Contains(key));
-        all.Add("jsonb_exists(jsonb, text) bool", (string json, string key) => KeysOf(json).Contains(key));
-        all.Add("?|(jsonb, text[]) bool", (string json, IList keys) => KeysOf(json).Overlaps(keys.OfType<string>()));
-        all.Add("?&(jsonb, text[]) bool", (string json, IList keys) => KeysOf(json).IsSupersetOf(keys.OfType<string>()));
+        all.Add("?(jsonb, text) bool", (string json, string key) => ParseKeys(json).Contains(key));
+        all.Add("jsonb_exists(jsonb, text) bool", (string json, string key) => ParseKeys(json).Contains(key));
+        all.Add("?|(jsonb, text[]) bool", (string json, IList keys) => ParseKeys(json).Overlaps(keys.OfType<string>()));
+        all.Add("?&(jsonb, text[]) bool", (string json, IList keys) => ParseKeys(json).IsSupersetOf(keys.OfType<string>()));
         all.Add("||(jsonb, jsonb) jsonb", (string left, string right) =>
         {
             PgText.CheckLength((long)left.Length + right.Length);
-            return Join(PgJson.Parse(left), PgJson.Parse(right));
+            return ConcatenateJson(PgJson.Parse(left), PgJson.Parse(right));
         });
         all.Add<string, string>("-(jsonb, text) jsonb", RemoveKey);
         all.Add<string, int>("-(jsonb, int4) jsonb", RemoveItem);
-        all.Add("jsonb_strip_nulls(jsonb) jsonb", (string json) => WithoutNulls(PgJson.Parse(json)));
-        all.Add("jsonb_pretty(jsonb) text", (string json) => Pretty(PgJson.Parse(json), "\n"));
+        all.Add("jsonb_strip_nulls(jsonb) jsonb", (string json) => StripNulls(PgJson.Parse(json)));
+        all.Add("jsonb_pretty(jsonb) text", (string json) => FormatIndented(PgJson.Parse(json), "\n"));
     }
 
     private static void AddSharedFunctions(PgFunctions all, string type, bool isBinary)
@@ -34,34 +34,34 @@ internal static class PgJsonFunctions
         var readers = new (string Arrow, string Suffix, SqlType Result, Func<JsonElement, string?> Read)[]
         {
             (">", "", PgTypes.Find(type)!, value => value.GetRawText()),
-            (">>", "_text", SqlType.String, PgJson.TextOf),
+            (">>", "_text", SqlType.String, PgJson.GetText),
         };
         foreach (var (arrow, suffix, resultType, read) in readers)
         {
             var result = PgTypes.NameOf(resultType);
             string? ReadIfFound(JsonElement? found) => found is { } value ? read(value) : null;
-            all.Add($"-{arrow}({type}, text) {result}", (string json, string key) => ReadIfFound(Field(PgJson.Parse(json), key)));
-            all.Add($"-{arrow}({type}, int4) {result}", (string json, int index) => ReadIfFound(Item(PgJson.Parse(json), index)));
-            all.Add($"#{arrow}({type}, text[]) {result}", (string json, IList path) => ReadIfFound(Follow(json, path)));
-            all.Define($"{type}_extract_path{suffix}({type}, text...) {result}", (_, values) => ReadIfFound(Follow((string)values[0]!, values[1..])));
+            all.Add($"-{arrow}({type}, text) {result}", (string json, string key) => ReadIfFound(FindField(PgJson.Parse(json), key)));
+            all.Add($"-{arrow}({type}, int4) {result}", (string json, int index) => ReadIfFound(FindItem(PgJson.Parse(json), index)));
+            all.Add($"#{arrow}({type}, text[]) {result}", (string json, IList path) => ReadIfFound(FollowPath(json, path)));
+            all.Define($"{type}_extract_path{suffix}({type}, text...) {result}", (_, values) => ReadIfFound(FollowPath((string)values[0]!, values[1..])));
             all.Add($"{type}_array_elements{suffix}({type}) setof {result}", (string json) =>
-                ItemsOf(json).Select(object? (item) => read(item)).ToList());
+                ParseArrayItems(json).Select(object? (item) => read(item)).ToList());
             all.Define(
                 $"{type}_each{suffix}({type}) setof any",
-                (_, values) => FieldsOf((string)values[0]!).ConvertAll(object? (field) => new object?[] { field.Name, read(field.Value) }),
+                (_, values) => ParseObjectFields((string)values[0]!).ConvertAll(object? (field) => new object?[] { field.Name, read(field.Value) }),
                 result: _ => new StructType([("key", SqlType.String), ("value", resultType)]));
         }
 
-        all.Add($"{type}_object_keys({type}) setof text", (string json) => FieldsOf(json).ConvertAll(object? (field) => field.Name));
-        all.Add($"{type}_array_length({type}) int4", (string json) => ItemsOf(json).Count());
+        all.Add($"{type}_object_keys({type}) setof text", (string json) => ParseObjectFields(json).ConvertAll(object? (field) => field.Name));
+        all.Add($"{type}_array_length({type}) int4", (string json) => ParseArrayItems(json).Count());
         all.Add($"{type}_typeof({type}) text", (string json) => PgJson.Parse(json).ValueKind switch
         {
             JsonValueKind.True or JsonValueKind.False => "boolean",
             var kind => kind.ToString().ToLowerInvariant(),
         });
-        all.Define($"to_{type}(any) {type}", (call, values) => PgJson.Of(values[0], call.Types[0], call.Context, isBinary));
+        all.Define($"to_{type}(any) {type}", (call, values) => PgJson.Serialize(values[0], call.Types[0], call.Context, isBinary));
         all.Define($"{type}_build_array(any...) {type}", (call, values) => BuildArray(call, values, isBinary), takesNull: true);
-        all.Define($"{type}_build_object(any...) {type}", (call, values) => Build(call, values, isBinary), takesNull: true);
+        all.Define($"{type}_build_object(any...) {type}", (call, values) => BuildObject(call, values, isBinary), takesNull: true);
     }
 
     /// <summary>Removes a field from an object, or the equal strings from an array.</summary>
@@ -69,27 +69,27 @@ internal static class PgJsonFunctions
     {
         if (PgJson.Parse(json) is { ValueKind: JsonValueKind.Object } value)
         {
-            return ObjectOf(PgJson.FieldsOf(value).Where(field => field.Name != key));
+            return FormatObject(PgJson.GetFields(value).Where(field => field.Name != key));
         }
 
-        var items = ItemsOf(json).Select(item => item.GetRawText());
-        return PgJson.Array(items.Where(item => item != PgJson.Quoted(key)), isBinary: true);
+        var items = ParseArrayItems(json).Select(item => item.GetRawText());
+        return PgJson.FormatArray(items.Where(item => item != PgJson.QuoteString(key)), isBinary: true);
     }
 
     private static string RemoveItem(string json, int index)
     {
-        var items = ItemsOf(json).Select(item => item.GetRawText()).ToList();
+        var items = ParseArrayItems(json).Select(item => item.GetRawText()).ToList();
         var indexFromStart = index < 0 ? items.Count + index : index;
-        return PgJson.Array(items.Where((_, at) => at != indexFromStart), isBinary: true);
+        return PgJson.FormatArray(items.Where((_, at) => at != indexFromStart), isBinary: true);
     }
 
     private static string BuildArray(PgCall call, object?[] values, bool isBinary)
     {
-        var items = values.Select((value, index) => PgJson.Of(value, call.Types[index], call.Context, isBinary));
+        var items = values.Select((value, index) => PgJson.Serialize(value, call.Types[index], call.Context, isBinary));
         return $"[{PgTextFunctions.Join(", ", [.. items])}]";
     }
 
-    private static string Build(PgCall call, object?[] values, bool isBinary)
+    private static string BuildObject(PgCall call, object?[] values, bool isBinary)
     {
         if (values.Length % 2 == 1)
         {
@@ -106,24 +106,24 @@ internal static class PgJsonFunctions
                 false => "false",
                 var key => PgText.Format(key, call.Types[i], call.Context),
             };
-            fields.Add((name, PgJson.Of(values[i + 1], call.Types[i + 1], call.Context, isBinary)));
+            fields.Add((name, PgJson.Serialize(values[i + 1], call.Types[i + 1], call.Context, isBinary)));
         }
 
         PgText.CheckLength(fields.Sum(field => (long)field.Name.Length + field.Value.Length));
         if (isBinary)
         {
-            return PgJson.Object(fields, isBinary);
+            return PgJson.FormatObject(fields, isBinary);
         }
 
-        var members = fields.Select(field => $"{PgJson.Quoted(field.Name)} : {field.Value}");
+        var members = fields.Select(field => $"{PgJson.QuoteString(field.Name)} : {field.Value}");
         return $"{{{string.Join(", ", members)}}}";
     }
 
-    private static JsonElement? Field(JsonElement value, string key) =>
+    private static JsonElement? FindField(JsonElement value, string key) =>
         value.ValueKind == JsonValueKind.Object && value.TryGetProperty(key, out var field) ? field : null;
 
     /// <summary>Counts from 0, and from the end where the index is negative.</summary>
-    private static JsonElement? Item(JsonElement value, int index)
+    private static JsonElement? FindItem(JsonElement value, int index)
     {
         if (value.ValueKind != JsonValueKind.Array)
         {
@@ -139,7 +139,7 @@ internal static class PgJsonFunctions
         return value[index < 0 ? count + index : index];
     }
 
-    private static JsonElement? Follow(string json, IList path)
+    private static JsonElement? FollowPath(string json, IList path)
     {
         JsonElement? current = PgJson.Parse(json);
         foreach (string? step in path)
@@ -149,17 +149,17 @@ internal static class PgJsonFunctions
                 return null;
             }
 
-            current = Field(parent, step);
+            current = FindField(parent, step);
             if (current is null && int.TryParse(step, CultureInfo.InvariantCulture, out var index))
             {
-                current = Item(parent, index);
+                current = FindItem(parent, index);
             }
         }
 
         return current;
     }
 
-    private static IEnumerable<JsonElement> ItemsOf(string json)
+    private static IEnumerable<JsonElement> ParseArrayItems(string json)
     {
         if (PgJson.Parse(json) is not { ValueKind: JsonValueKind.Array } array)
         {
@@ -169,65 +169,65 @@ internal static class PgJsonFunctions
         return array.EnumerateArray();
     }
 
-    private static List<(string Name, JsonElement Value)> FieldsOf(string json)
+    private static List<(string Name, JsonElement Value)> ParseObjectFields(string json)
     {
         if (PgJson.Parse(json) is not { ValueKind: JsonValueKind.Object } value)
         {
             throw SqlError.Of(SqlError.InvalidParameterValue, "the function needs a JSON object");
         }
 
-        return PgJson.FieldsOf(value);
+        return PgJson.GetFields(value);
     }
 
     private static IEnumerable<JsonElement> AsItems(JsonElement value) => value.ValueKind == JsonValueKind.Array ? value.EnumerateArray() : [value];
 
     /// <summary>The keys of an object, or the strings in an array.</summary>
-    private static HashSet<string> KeysOf(string json)
+    private static HashSet<string> ParseKeys(string json)
     {
         var value = PgJson.Parse(json);
         if (value.ValueKind == JsonValueKind.Object)
         {
-            return [.. PgJson.FieldsOf(value).Select(field => field.Name)];
+            return [.. PgJson.GetFields(value).Select(field => field.Name)];
         }
 
-        return [.. AsItems(value).Where(item => item.ValueKind == JsonValueKind.String).Select(item => PgJson.TextOf(item)!)];
+        return [.. AsItems(value).Where(item => item.ValueKind == JsonValueKind.String).Select(item => PgJson.GetText(item)!)];
     }
 
-    private static string ObjectOf(IEnumerable<(string Name, JsonElement Value)> fields) =>
-        PgJson.Object(fields.Select(field => (field.Name, field.Value.GetRawText())), isBinary: true);
+    private static string FormatObject(IEnumerable<(string Name, JsonElement Value)> fields) =>
+        PgJson.FormatObject(fields.Select(field => (field.Name, field.Value.GetRawText())), isBinary: true);
 
-    private static string Join(JsonElement left, JsonElement right)
+    private static string ConcatenateJson(JsonElement left, JsonElement right)
     {
         if (left.ValueKind == JsonValueKind.Object && right.ValueKind == JsonValueKind.Object)
         {
-            return ObjectOf([.. PgJson.FieldsOf(left), .. PgJson.FieldsOf(right)]);
+            return FormatObject([.. PgJson.GetFields(left), .. PgJson.GetFields(right)]);
         }
 
-        return PgJson.Array(AsItems(left).Concat(AsItems(right)).Select(item => item.GetRawText()), isBinary: true);
+        return PgJson.FormatArray(AsItems(left).Concat(AsItems(right)).Select(item => item.GetRawText()), isBinary: true);
     }
 
     /// <param name="isTop">Whether these are the top-level values. Only there can an array contain a bare scalar.</param>
     private static bool Contains(JsonElement whole, JsonElement part, bool isTop = false) => (whole.ValueKind, part.ValueKind) switch
     {
         (JsonValueKind.Object, JsonValueKind.Object) =>
-            PgJson.FieldsOf(part).TrueForAll(field => Field(whole, field.Name) is { } own && Contains(own, field.Value)),
+            PgJson.GetFields(part).TrueForAll(field => FindField(whole, field.Name) is { } own && Contains(own, field.Value)),
         (JsonValueKind.Array, not JsonValueKind.Object) when isTop || part.ValueKind == JsonValueKind.Array =>
             AsItems(part).All(wanted => whole.EnumerateArray().Any(item => Contains(item, wanted))),
         _ => JsonElement.DeepEquals(whole, part),
     };
 
-    private static string WithoutNulls(JsonElement value) => value.ValueKind switch
+    private static string StripNulls(JsonElement value) => value.ValueKind switch
     {
-        JsonValueKind.Object => PgJson.Object(
-            PgJson.FieldsOf(value).Where(field => field.Value.ValueKind != JsonValueKind.Null)
-                .Select(field => (field.Name, WithoutNulls(field.Value))),
+        JsonValueKind.Object => PgJson.FormatObject(
+            PgJson.GetFields(value).Where(field => field.Value.ValueKind != JsonValueKind.Null)
+                .Select(field => (field.Name, StripNulls(field.Value))),
             isBinary: true),
-        JsonValueKind.Array => PgJson.Array(AsItems(value).Select(WithoutNulls), isBinary: true),
+        JsonValueKind.Array => PgJson.FormatArray(AsItems(value).Select(StripNulls), isBinary: true),
         _ => value.GetRawText(),
     };
 
     /// <param name="line">A line break, and the indentation of the value.</param>
-    private static string Pretty(JsonElement value, string line)
+    private static string FormatIndented(JsonElement value, string line)
     {
         var inner = line + "    ";
         CallGuard.Reserve((int)Growth.Usual * Sizes.Of(inner));
@@ -235,8 +235,8 @@ internal static class PgJsonFunctions
         return value.ValueKind switch
         {
             JsonValueKind.Object =>
-                $"{{{JoinLines(PgJson.FieldsOf(value).Select(field => $"{PgJson.Quoted(field.Name)}: {Pretty(field.Value, inner)}"))}}}",
-            JsonValueKind.Array => $"[{JoinLines(AsItems(value).Select(item => Pretty(item, inner)))}]",
+                $"{{{JoinLines(PgJson.GetFields(value).Select(field => $"{PgJson.QuoteString(field.Name)}: {FormatIndented(field.Value, inner)}"))}}}",
+            JsonValueKind.Array => $"[{JoinLines(AsItems(value).Select(item => FormatIndented(item, inner)))}]",
             _ => value.GetRawText(),
         };
     }

@@ -10,40 +10,40 @@ internal static class PgNumberFunctions
 
     public static void AddTo(PgFunctions all)
     {
-        AddIntegers(all, PgTypes.Smallint, 16);
-        AddIntegers(all, SqlType.Integer, 32);
-        AddIntegers(all, SqlType.Bigint, 64);
-        AddDoubles(all);
-        AddNumerics(all);
+        AddIntegerFunctions(all, PgTypes.Smallint, 16);
+        AddIntegerFunctions(all, SqlType.Integer, 32);
+        AddIntegerFunctions(all, SqlType.Bigint, 64);
+        AddDoubleFunctions(all);
+        AddNumericFunctions(all);
         foreach (var type in new[] { "int2", "int4", "int8", "numeric", "float4", "float8" })
         {
             all.Add($"+({type}) {type}", (object number) => number);
         }
 
-        all.Add<long>("pg_size_pretty(int8) text", bytes => Size(bytes));
-        all.Add<object>("pg_size_pretty(numeric) text", bytes => Size(Decimals.Unscaled(bytes, 0)));
+        all.Add<long>("pg_size_pretty(int8) text", bytes => FormatSize(bytes));
+        all.Add<object>("pg_size_pretty(numeric) text", bytes => FormatSize(Decimals.Unscaled(bytes, 0)));
         all.Add("to_char(numeric, text) text", (object number, string pattern) => PgNumberPattern.Format(number, pattern));
         all.Add("to_char(int8, text) text", (long number, string pattern) => PgNumberPattern.Format((decimal)number, pattern));
         all.Add("to_char(int4, text) text", (int number, string pattern) => PgNumberPattern.Format((decimal)number, pattern));
-        all.Add("to_char(float8, text) text", (double number, string pattern) => PgNumberPattern.Format(PgNumbers.Of(number, 15), pattern));
+        all.Add("to_char(float8, text) text", (double number, string pattern) => PgNumberPattern.Format(PgNumbers.FromDouble(number, 15), pattern));
     }
 
-    private static void AddIntegers(PgFunctions all, SqlType type, int bits)
+    private static void AddIntegerFunctions(PgFunctions all, SqlType type, int bits)
     {
         var name = PgTypes.NameOf(type);
         object NarrowToType(Int128 number)
         {
             if (number < long.MinValue || number > long.MaxValue)
             {
-                throw PgCasts.OutOfRange(type);
+                throw PgCasts.CreateOutOfRangeError(type);
             }
 
-            return PgCasts.Integer((long)number, type);
+            return PgCasts.BoxInteger((long)number, type);
         }
 
-        void AddUnary(string sign, Func<Int128, Int128> map) => all.Add($"{sign}({name}) {name}", (object x) => NarrowToType(map(PgCasts.Long(x))));
+        void AddUnary(string sign, Func<Int128, Int128> map) => all.Add($"{sign}({name}) {name}", (object x) => NarrowToType(map(PgCasts.ToInt64(x))));
         void AddBinary(string sign, string rightType, Func<long, long, Int128> map) =>
-            all.Add($"{sign}({name}, {rightType}) {name}", (object x, object y) => NarrowToType(map(PgCasts.Long(x), PgCasts.Long(y))));
+            all.Add($"{sign}({name}, {rightType}) {name}", (object x, object y) => NarrowToType(map(PgCasts.ToInt64(x), PgCasts.ToInt64(y))));
         AddUnary("-", x => -x);
         AddUnary("~", x => ~x);
         AddUnary("@", Int128.Abs);
@@ -61,7 +61,7 @@ internal static class PgNumberFunctions
         AddBinary("lcm", name, (x, y) => x == 0 ? 0 : Int128.Abs((Int128)x * y) / (Int128)BigInteger.GreatestCommonDivisor(x, y));
     }
 
-    private static void AddDoubles(PgFunctions all)
+    private static void AddDoubleFunctions(PgFunctions all)
     {
         var functions = new (string Names, Func<double, double> Map)[]
         {
@@ -73,13 +73,13 @@ internal static class PgNumberFunctions
             ("floor", Math.Floor),
             ("ceil|ceiling", Math.Ceiling),
             ("sign", x => Math.Sign(x)),
-            ("sqrt", Root),
-            ("|/", Root),
+            ("sqrt", ComputeSquareRoot),
+            ("|/", ComputeSquareRoot),
             ("cbrt", Math.Cbrt),
             ("||/", Math.Cbrt),
             ("exp", Math.Exp),
-            ("ln", x => Math.Log(Positive(x, x.CompareTo(0)))),
-            ("log|log10", x => Math.Log10(Positive(x, x.CompareTo(0)))),
+            ("ln", x => Math.Log(CheckLogArgument(x, x.CompareTo(0)))),
+            ("log|log10", x => Math.Log10(CheckLogArgument(x, x.CompareTo(0)))),
             ("degrees", x => x / (Math.PI / 180)),
             ("radians", x => x * (Math.PI / 180)),
             ("sin", Math.Sin),
@@ -107,18 +107,18 @@ internal static class PgNumberFunctions
             all.Add($"{name}(float8, float8) float8", (double x, double y) =>
             {
                 var sign = double.IsNaN(x) ? 1 : Math.Sign(x);
-                CheckPower(sign, isNegativePower: y < 0, isWhole: !double.IsFinite(y) || double.IsInteger(y));
-                return PgArithmetic.Checked(Math.Pow(x, y), x, y);
+                CheckPowerArguments(sign, isNegativePower: y < 0, isWhole: !double.IsFinite(y) || double.IsInteger(y));
+                return PgArithmetic.CheckOverflow(Math.Pow(x, y), x, y);
             });
             all.Add($"{name}(numeric, numeric) numeric", (object x, object y) =>
             {
-                CheckPower(PgNumbers.SignOf(x), PgNumbers.SignOf(y) < 0, isWhole: Decimals.Compare(PgNumbers.Round(y, 0), y) == 0);
+                CheckPowerArguments(PgNumbers.SignOf(x), PgNumbers.SignOf(y) < 0, isWhole: Decimals.Compare(PgNumbers.Round(y, 0), y) == 0);
                 return PgPowers.Power(x, y);
             });
         }
 
         all.Add("width_bucket(float8, float8, float8, int4) int4", (double x, double low, double high, int count) =>
-            Bucket(PgNumbers.Of(Math.Clamp(x, double.MinValue, double.MaxValue), 17), PgNumbers.Of(low, 17), PgNumbers.Of(high, 17), count));
+            ComputeWidthBucket(PgNumbers.FromDouble(Math.Clamp(x, double.MinValue, double.MaxValue), 17), PgNumbers.FromDouble(low, 17), PgNumbers.FromDouble(high, 17), count));
     }
 
     private static double ApplyDoubleFunction(string name, Func<double, double> function, double x)
@@ -134,10 +134,10 @@ internal static class PgNumberFunctions
             throw SqlError.Of(SqlError.NumericValueOutOfRange, "input is out of range");
         }
 
-        return PgArithmetic.Checked(result, x);
+        return PgArithmetic.CheckOverflow(result, x);
     }
 
-    private static void AddNumerics(PgFunctions all)
+    private static void AddNumericFunctions(PgFunctions all)
     {
         all.Add<object>("-(numeric) numeric", Decimals.Negate);
         all.Add<object>("@(numeric) numeric", Abs);
@@ -149,28 +149,28 @@ internal static class PgNumberFunctions
         all.Add("trunc(numeric, int4) numeric", (object x, int places) => PgNumbers.Round(x, places, Rounding.TowardZero));
         all.Add("floor(numeric) numeric", (object x) => PgNumbers.Round(x, 0, Rounding.Floor));
         all.Add("ceil|ceiling(numeric) numeric", (object x) => PgNumbers.Round(x, 0, Rounding.Ceiling));
-        all.Add("div(numeric, numeric) numeric", (object x, object y) => PgNumbers.Quotient(x, y, 0, Rounding.TowardZero));
+        all.Add("div(numeric, numeric) numeric", (object x, object y) => PgNumbers.DivideToScale(x, y, 0, Rounding.TowardZero));
         all.Add("scale(numeric) int4", (object x) => PgNumbers.ScaleOf(x));
-        all.Add("trim_scale(numeric) numeric", (object x) => PgNumbers.ScaleOf(x) > 0 ? Decimals.Parse(Decimals.TextOf(x, 0).TrimEnd('0')) : x);
+        all.Add("trim_scale(numeric) numeric", (object x) => PgNumbers.ScaleOf(x) > 0 ? Decimals.Parse(Decimals.Format(x, 0).TrimEnd('0')) : x);
         all.Add<object>("sqrt(numeric) numeric", ComputeNumericSquareRoot);
         all.Add<object>("exp(numeric) numeric", PgPowers.Exp);
-        all.Add("ln(numeric) numeric", (object x) => PgPowers.Ln(Positive(x, PgNumbers.SignOf(x))));
-        all.Add("log|log10(numeric) numeric", (object x) => PgPowers.Log(10m, Positive(x, PgNumbers.SignOf(x))));
+        all.Add("ln(numeric) numeric", (object x) => PgPowers.Ln(CheckLogArgument(x, PgNumbers.SignOf(x))));
+        all.Add("log|log10(numeric) numeric", (object x) => PgPowers.Log(10m, CheckLogArgument(x, PgNumbers.SignOf(x))));
         all.Add("log(numeric, numeric) numeric", (object logBase, object x) =>
-            PgPowers.Log(Positive(logBase, PgNumbers.SignOf(logBase)), Positive(x, PgNumbers.SignOf(x))));
-        all.Add("width_bucket(numeric, numeric, numeric, int4) int4", (object x, object low, object high, int count) => Bucket(x, low, high, count));
+            PgPowers.Log(CheckLogArgument(logBase, PgNumbers.SignOf(logBase)), CheckLogArgument(x, PgNumbers.SignOf(x))));
+        all.Add("width_bucket(numeric, numeric, numeric, int4) int4", (object x, object low, object high, int count) => ComputeWidthBucket(x, low, high, count));
     }
 
     private static object Abs(object number) => PgNumbers.SignOf(number) < 0 ? Decimals.Negate(number) : number;
 
-    private static double Root(double number)
+    private static double ComputeSquareRoot(double number)
     {
         if (number >= 0)
         {
             return Math.Sqrt(number);
         }
 
-        throw NoRoot();
+        throw CreateNegativeRootError();
     }
 
     private static object ComputeNumericSquareRoot(object number)
@@ -180,12 +180,12 @@ internal static class PgNumberFunctions
             return PgPowers.Sqrt(number);
         }
 
-        throw NoRoot();
+        throw CreateNegativeRootError();
     }
 
-    private static SqlException NoRoot() => SqlError.Of(SqlError.InvalidArgumentForPower, "a number below zero has no square root");
+    private static SqlException CreateNegativeRootError() => SqlError.Of(SqlError.InvalidArgumentForPower, "a number below zero has no square root");
 
-    private static T Positive<T>(T number, int sign)
+    private static T CheckLogArgument<T>(T number, int sign)
     {
         if (sign <= 0)
         {
@@ -196,7 +196,7 @@ internal static class PgNumberFunctions
         return number;
     }
 
-    private static void CheckPower(int sign, bool isNegativePower, bool isWhole)
+    private static void CheckPowerArguments(int sign, bool isNegativePower, bool isWhole)
     {
         if (sign == 0 && isNegativePower)
         {
@@ -209,7 +209,7 @@ internal static class PgNumberFunctions
         }
     }
 
-    private static int Bucket(object value, object low, object high, int count)
+    private static int ComputeWidthBucket(object value, object low, object high, int count)
     {
         if (count <= 0 || Decimals.Compare(low, high) == 0)
         {
@@ -218,14 +218,14 @@ internal static class PgNumberFunctions
 
         var scaledDistance = PgNumbers.Multiply(PgNumbers.Subtract(value, low), count);
         var range = PgNumbers.Subtract(high, low);
-        var bucketIndex = PgNumbers.Quotient(scaledDistance, range, 0, Rounding.Floor);
+        var bucketIndex = PgNumbers.DivideToScale(scaledDistance, range, 0, Rounding.Floor);
 
         // Buckets count from 1. Values outside the bounds get 0 or count + 1.
         return (int)(BigInteger.Clamp(Decimals.Unscaled(bucketIndex, 0), -1, count) + 1);
     }
 
     /// <summary>Takes the next unit from 10,240 on, and rounds halves away from zero.</summary>
-    private static string Size(BigInteger bytes)
+    private static string FormatSize(BigInteger bytes)
     {
         var unit = 0;
         var size = bytes;

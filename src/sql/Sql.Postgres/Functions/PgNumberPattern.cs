@@ -21,11 +21,11 @@ internal static partial class PgNumberPattern
             point = parts.Count;
         }
 
-        var integerPlaces = parts[..point].FindAll(IsDigit);
-        var fractionPlaces = parts[point..].FindAll(IsDigit);
+        var integerPlaces = parts[..point].FindAll(IsDigitPlace);
+        var fractionPlaces = parts[point..].FindAll(IsDigitPlace);
         var rounded = PgNumbers.Round(number, fractionPlaces.Count);
-        var magnitude = Decimals.TextOf(rounded, fractionPlaces.Count).TrimStart('-');
-        var digits = DigitsOf(magnitude, integerPlaces, fractionPlaces, isPadded);
+        var magnitude = Decimals.Format(rounded, fractionPlaces.Count).TrimStart('-');
+        var digits = FillDigitPlaces(magnitude, integerPlaces, fractionPlaces, isPadded);
         var isNegative = PgNumbers.SignOf(rounded) < 0;
         return RenderParts(parts, digits, isNegative, isPadded, hasFraction: fractionPlaces.Count > 0);
     }
@@ -54,7 +54,7 @@ internal static partial class PgNumberPattern
         var sign = isNegative ? "-" : plus;
 
         // The sign goes directly before the first digit, unless the pattern gives it a fixed position.
-        var hasLeadingS = showsPlus && signIndex < parts.FindIndex(IsDigit);
+        var hasLeadingS = showsPlus && signIndex < parts.FindIndex(IsDigitPlace);
         var isSignFloating = signIndex < 0 || hasLeadingS;
         var result = new StringBuilder();
         var nextDigit = 0;
@@ -87,10 +87,10 @@ internal static partial class PgNumberPattern
 
     private static string? FormatDigit(char digit) => digit == ' ' ? null : $"{digit}";
 
-    private static bool IsDigit(string part) => part is "9" or "0";
+    private static bool IsDigitPlace(string part) => part is "9" or "0";
 
     /// <summary>A character for each place of the pattern: a digit, a space where none is shown, or # if the number is too large.</summary>
-    private static string DigitsOf(string number, List<string> integerPlaces, List<string> fractionPlaces, bool isPadded)
+    private static string FillDigitPlaces(string number, List<string> integerPlaces, List<string> fractionPlaces, bool isPadded)
     {
         var whole = number;
         var fraction = "";

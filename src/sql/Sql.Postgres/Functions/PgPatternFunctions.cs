@@ -12,8 +12,8 @@ internal static class PgPatternFunctions
         {
             ("~~", PgPatterns.IsLike),
             ("~~*", (text, pattern) => PgPatterns.IsLike(text.ToLowerInvariant(), pattern.ToLowerInvariant())),
-            ("~", (text, pattern) => PgPatterns.Regex(pattern).IsMatch(Allocations.Searched(text, pattern))),
-            ("~*", (text, pattern) => PgPatterns.Regex(pattern, "i").IsMatch(Allocations.Searched(text, pattern))),
+            ("~", (text, pattern) => PgPatterns.GetRegex(pattern).IsMatch(Allocations.ReserveRegexStack(text, pattern))),
+            ("~*", (text, pattern) => PgPatterns.GetRegex(pattern, "i").IsMatch(Allocations.ReserveRegexStack(text, pattern))),
         };
         foreach (var (sign, test) in tests)
         {
@@ -21,37 +21,37 @@ internal static class PgPatternFunctions
             all.Add($"!{sign}(text, text) bool", (string text, string pattern) => !test(text, pattern));
         }
 
-        all.Add<string, string>("like_escape(text, text) text", PgPatterns.WithBackslashes);
-        all.Add("similar_to_escape(text) text", (string pattern) => PgPatterns.OfSimilar(pattern, @"\"));
-        all.Add<string, string>("similar_to_escape(text, text) text", PgPatterns.OfSimilar);
-        all.Define("regexp_substr(text, text) text", (_, values) => Matches(values, flagsAt: 2).Select(match => match.Value).FirstOrDefault());
-        all.Define("substring(text, text) text", (_, values) => Matches(values, flagsAt: 2).Select(match => GroupsOf(match)[0]).FirstOrDefault());
-        all.Define("regexp_count(text, text) int4", (_, values) => Matches(values, flagsAt: 2, isAll: true).Count());
+        all.Add<string, string>("like_escape(text, text) text", PgPatterns.NormalizeLikeEscapes);
+        all.Add("similar_to_escape(text) text", (string pattern) => PgPatterns.ConvertSimilarToRegex(pattern, @"\"));
+        all.Add<string, string>("similar_to_escape(text, text) text", PgPatterns.ConvertSimilarToRegex);
+        all.Define("regexp_substr(text, text) text", (_, values) => FindMatches(values, flagsAt: 2).Select(match => match.Value).FirstOrDefault());
+        all.Define("substring(text, text) text", (_, values) => FindMatches(values, flagsAt: 2).Select(match => GetCapturedGroups(match)[0]).FirstOrDefault());
+        all.Define("regexp_count(text, text) int4", (_, values) => FindMatches(values, flagsAt: 2, isAll: true).Count());
         foreach (var flags in new[] { "", ", text" })
         {
-            all.Define($"regexp_like(text, text{flags}) bool", (_, values) => Matches(values, flagsAt: 2).Any());
-            all.Define($"regexp_match(text, text{flags}) text[]", (_, values) => Matches(values, flagsAt: 2).Select(GroupsOf).FirstOrDefault());
-            all.Define($"regexp_matches(text, text{flags}) setof text[]", (_, values) => Matches(values, flagsAt: 2).Select(GroupsOf).ToList<object?>());
-            all.Define($"regexp_replace(text, text, text{flags}) text", (_, values) => Replace(values));
-            all.Define($"regexp_split_to_array(text, text{flags}) text[]", (_, values) => Split(values));
-            all.Define($"regexp_split_to_table(text, text{flags}) setof text", (_, values) => Split(values));
+            all.Define($"regexp_like(text, text{flags}) bool", (_, values) => FindMatches(values, flagsAt: 2).Any());
+            all.Define($"regexp_match(text, text{flags}) text[]", (_, values) => FindMatches(values, flagsAt: 2).Select(GetCapturedGroups).FirstOrDefault());
+            all.Define($"regexp_matches(text, text{flags}) setof text[]", (_, values) => FindMatches(values, flagsAt: 2).Select(GetCapturedGroups).ToList<object?>());
+            all.Define($"regexp_replace(text, text, text{flags}) text", (_, values) => ReplaceMatches(values));
+            all.Define($"regexp_split_to_array(text, text{flags}) text[]", (_, values) => SplitAtMatches(values));
+            all.Define($"regexp_split_to_table(text, text{flags}) setof text", (_, values) => SplitAtMatches(values));
         }
     }
 
     /// <summary>The first match of the second argument in the first one, or with the flag g all matches.</summary>
-    private static IEnumerable<Match> Matches(object?[] values, int flagsAt, bool isAll = false)
+    private static IEnumerable<Match> FindMatches(object?[] values, int flagsAt, bool isAll = false)
     {
         var flags = (string?)values.ElementAtOrDefault(flagsAt) ?? "";
         var text = (string)values[0]!;
         var pattern = (string)values[1]!;
-        var regex = PgPatterns.Regex(pattern, flags.Replace("g", "", StringComparison.Ordinal));
-        var matches = regex.Matches(Allocations.Searched(text, pattern));
+        var regex = PgPatterns.GetRegex(pattern, flags.Replace("g", "", StringComparison.Ordinal));
+        var matches = regex.Matches(Allocations.ReserveRegexStack(text, pattern));
         var isGlobal = isAll || flags.Contains('g', StringComparison.Ordinal);
-        return Allocations.Counted(matches).Take(isGlobal ? int.MaxValue : 1);
+        return Allocations.ReserveMatches(matches).Take(isGlobal ? int.MaxValue : 1);
     }
 
     /// <returns>The whole match if the pattern has no groups.</returns>
-    private static List<object?> GroupsOf(Match match)
+    private static List<object?> GetCapturedGroups(Match match)
     {
         if (match.Groups.Count == 1)
         {
@@ -61,13 +61,13 @@ internal static class PgPatternFunctions
         return [.. match.Groups.Values.Skip(1).Select(group => group.Success ? group.Value : null)];
     }
 
-    private static string Replace(object?[] values)
+    private static string ReplaceMatches(object?[] values)
     {
         var text = (string)values[0]!;
         var replacement = (string)values[2]!;
         var result = new StringBuilder();
         var end = 0;
-        foreach (var match in Matches(values, flagsAt: 3))
+        foreach (var match in FindMatches(values, flagsAt: 3))
         {
             result.Append(text, end, match.Index - end);
             for (var i = 0; i < replacement.Length; i++)
@@ -95,12 +95,12 @@ internal static class PgPatternFunctions
     }
 
     /// <summary>An empty match splits nothing at the ends of the text, or right behind another match.</summary>
-    private static List<object?> Split(object?[] values)
+    private static List<object?> SplitAtMatches(object?[] values)
     {
         var text = (string)values[0]!;
         var parts = new List<object?>();
         var end = 0;
-        foreach (var match in Matches(values, flagsAt: 2, isAll: true))
+        foreach (var match in FindMatches(values, flagsAt: 2, isAll: true))
         {
             var isInsidePart = match.Index > end && match.Index < text.Length;
             if (match.Length > 0 || isInsidePart)

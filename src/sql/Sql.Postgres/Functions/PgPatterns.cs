@@ -10,9 +10,9 @@ internal static class PgPatterns
     /// <summary>The length is limited because patterns may come from records.</summary>
     private const int MaxLength = 10_000;
 
-    private const string Word = @"\p{L}\p{Nd}_";
+    private const string WordCharacters = @"\p{L}\p{Nd}_";
 
-    private static readonly Dictionary<string, string> Classes = new()
+    private static readonly Dictionary<string, string> PosixClasses = new()
     {
         ["alpha"] = @"\p{L}",
         ["digit"] = "0-9",
@@ -27,14 +27,14 @@ internal static class PgPatterns
         ["ascii"] = @"\x00-\x7F",
         ["graph"] = @"\p{L}\p{M}\p{N}\p{P}\p{S}",
         ["print"] = @"\p{L}\p{M}\p{N}\p{P}\p{S}\p{Zs}",
-        ["word"] = Word,
+        ["word"] = WordCharacters,
     };
 
     /// <summary>A key is the flag for case sensitivity, the flag for newline handling, and then the pattern.</summary>
-    private static readonly Cache<RegularExpression> Known = new(CompilePattern);
+    private static readonly Cache<RegularExpression> CompiledPatterns = new(CompilePattern);
 
     /// <exception cref="SqlException">The pattern or a flag is invalid.</exception>
-    public static RegularExpression Regex(string pattern, string flags = "")
+    public static RegularExpression GetRegex(string pattern, string flags = "")
     {
         // Options may be embedded at the start, as in (?i)abc.
         var optionsEnd = pattern is ['(', '?', >= 'a' and <= 'z', ..] ? pattern.IndexOf(')', StringComparison.Ordinal) : -1;
@@ -64,7 +64,7 @@ internal static class PgPatterns
             }
         }
 
-        return Known.Get($"{caseMode}{newlineMode}{pattern}");
+        return CompiledPatterns.Get($"{caseMode}{newlineMode}{pattern}");
     }
 
     /// <summary>Matches with LIKE, where a backslash escapes. It backtracks only to the last %, so no pattern takes exponential time.</summary>
@@ -117,10 +117,10 @@ internal static class PgPatterns
     }
 
     /// <summary>Rewrites a pattern of LIKE that has another escape character, or none, into one with backslashes.</summary>
-    public static string WithBackslashes(string pattern, string escape)
+    public static string NormalizeLikeEscapes(string pattern, string escape)
     {
         var result = new StringBuilder();
-        var escapeCharacter = EscapeOf(escape);
+        var escapeCharacter = ParseEscapeCharacter(escape);
         for (var i = 0; i < pattern.Length; i++)
         {
             if (pattern[i] == escapeCharacter)
@@ -142,10 +142,10 @@ internal static class PgPatterns
     }
 
     /// <summary>Rewrites a pattern of SIMILAR TO as a regular expression.</summary>
-    public static string OfSimilar(string pattern, string escape)
+    public static string ConvertSimilarToRegex(string pattern, string escape)
     {
         var result = new StringBuilder("^(?:");
-        var escapeCharacter = EscapeOf(escape);
+        var escapeCharacter = ParseEscapeCharacter(escape);
         var isInSet = false;
         for (var i = 0; i < pattern.Length; i++)
         {
@@ -193,7 +193,7 @@ internal static class PgPatterns
             var ignoreCase = key[0] == 'i' ? "(?i)" : "";
             var dotAll = newlineMode is 's' or 'w' ? "(?s)" : "";
             var multiline = newlineMode is 'n' or 'w' ? "(?m)" : "";
-            return new RegularExpression(ignoreCase + dotAll + multiline + AsJava(key[2..], newlineMode), RegexDialect.Java);
+            return new RegularExpression(ignoreCase + dotAll + multiline + TranslateToJavaSyntax(key[2..], newlineMode), RegexDialect.Java);
         }
         catch (FormatException e)
         {
@@ -215,7 +215,7 @@ internal static class PgPatterns
         return pattern[index];
     }
 
-    private static char? EscapeOf(string escape) => escape switch
+    private static char? ParseEscapeCharacter(string escape) => escape switch
     {
         [] => null,
         [var character] => character,
@@ -224,7 +224,7 @@ internal static class PgPatterns
 
     /// <summary>Rewrites what PostgreSQL writes differently from Java: classes, the ends of words and texts, and sets.</summary>
     /// <param name="newlineMode">With n or p, a negated set takes no line break. With n or w, anchors also match at line breaks.</param>
-    private static string AsJava(string pattern, char newlineMode)
+    private static string TranslateToJavaSyntax(string pattern, char newlineMode)
     {
         var result = new StringBuilder();
 
@@ -236,7 +236,7 @@ internal static class PgPatterns
             if (rest is ['\\', var escaped, ..])
             {
                 i++;
-                result.Append(Escaped(escaped, isInSet: setStart >= 0));
+                result.Append(TranslateEscape(escaped, isInSet: setStart >= 0));
             }
             else if (setStart < 0 && rest is ['[', '^', ..])
             {
@@ -266,7 +266,7 @@ internal static class PgPatterns
             }
             else if (rest.StartsWith("[:") && rest.IndexOf(":]") is > 1 and var end)
             {
-                result.Append(Classes.GetValueOrDefault(rest[2..end].ToString()) ?? throw new FormatException("invalid character class"));
+                result.Append(PosixClasses.GetValueOrDefault(rest[2..end].ToString()) ?? throw new FormatException("invalid character class"));
                 i += end + 1;
             }
             else
@@ -287,14 +287,14 @@ internal static class PgPatterns
         return result.ToString();
     }
 
-    private static string Escaped(char sign, bool isInSet) => sign switch
+    private static string TranslateEscape(char sign, bool isInSet) => sign switch
     {
-        'w' => isInSet ? Word : $"[{Word}]",
-        'W' => $"[^{Word}]",
+        'w' => isInSet ? WordCharacters : $"[{WordCharacters}]",
+        'W' => $"[^{WordCharacters}]",
         'y' => @"\b",
         'Y' => @"\B",
-        'm' => $@"\b(?=[{Word}])",
-        'M' => $@"\b(?![{Word}])",
+        'm' => $@"\b(?=[{WordCharacters}])",
+        'M' => $@"\b(?![{WordCharacters}])",
         'b' => @"\x08",
         'B' => @"\\",
         'Z' => @"\z",

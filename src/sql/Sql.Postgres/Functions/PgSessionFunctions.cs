@@ -11,35 +11,35 @@ internal static class PgSessionFunctions
         all.Define("inet_client_port() int4", (call, _) => call.Context.Session.ClientEndpoint?.Port);
         all.Define("inet_server_addr() inet", (call, _) => call.Context.Session.ServerEndpoint?.Address);
         all.Define("inet_server_port() int4", (call, _) => call.Context.Session.ServerEndpoint?.Port);
-        all.Define("current_setting(text) text", (call, values) => Setting(call, (string)values[0]!, allowMissing: false));
-        all.Define("current_setting(text, bool) text", (call, values) => Setting(call, (string)values[0]!, (bool)values[1]!));
-        all.Define("set_config(text, text, bool) text", Set, isVolatile: true);
+        all.Define("current_setting(text) text", (call, values) => GetSetting(call, (string)values[0]!, allowMissing: false));
+        all.Define("current_setting(text, bool) text", (call, values) => GetSetting(call, (string)values[0]!, (bool)values[1]!));
+        all.Define("set_config(text, text, bool) text", SetConfig, isVolatile: true);
         all.Define("current_query() text", (call, _) => call.Context.Session.Query);
         all.Define("pg_settings_get_flags(text) text[]", (call, values) =>
-            Setting(call, (string)values[0]!, allowMissing: true) is null ? null : new List<object?>());
+            GetSetting(call, (string)values[0]!, allowMissing: true) is null ? null : new List<object?>());
         all.Define("pg_sleep(float8) void", (call, values) => Sleep(call, (double)values[0]!), isVolatile: true);
         all.Define("pg_sleep_for(interval) void", (call, values) => Sleep(call, (double)((Interval)values[0]!).Span / 1e6), isVolatile: true);
         all.Define("pg_sleep_until(timestamptz) void", (call, values) => SleepUntil(call, values[0]!), isVolatile: true);
         all.Define("gen_random_uuid() uuid", (_, _) => Guid.NewGuid().ToString(), isVolatile: true);
-        all.Define("now|current_timestamp|transaction_timestamp() timestamptz", (call, _) => PgTimes.Timestamp(Now(call)));
-        all.Define("current_timestamp(int4) timestamptz", (call, values) => PgTimes.Timestamp(Rounded(Now(call), values)));
-        all.Define("localtimestamp() timestamp", (call, _) => PgTimes.Timestamp(Local(call)));
-        all.Define("localtimestamp(int4) timestamp", (call, values) => PgTimes.Timestamp(Rounded(Local(call), values)));
-        all.Define("localtime() time", (call, _) => PgTimes.Time(PgTimes.TimeOf(Local(call))));
-        all.Define("localtime(int4) time", (call, values) => PgTimes.Time(Rounded(PgTimes.TimeOf(Local(call)), values)));
-        all.Define("current_date() date", (call, _) => PgTimes.DateOf(Local(call)));
+        all.Define("now|current_timestamp|transaction_timestamp() timestamptz", (call, _) => PgTimes.BoxTimestamp(GetTransactionStart(call)));
+        all.Define("current_timestamp(int4) timestamptz", (call, values) => PgTimes.BoxTimestamp(RoundToPrecision(GetTransactionStart(call), values)));
+        all.Define("localtimestamp() timestamp", (call, _) => PgTimes.BoxTimestamp(GetLocalTransactionStart(call)));
+        all.Define("localtimestamp(int4) timestamp", (call, values) => PgTimes.BoxTimestamp(RoundToPrecision(GetLocalTransactionStart(call), values)));
+        all.Define("localtime() time", (call, _) => PgTimes.BoxTime(PgTimes.TimeOf(GetLocalTransactionStart(call))));
+        all.Define("localtime(int4) time", (call, values) => PgTimes.BoxTime(RoundToPrecision(PgTimes.TimeOf(GetLocalTransactionStart(call)), values)));
+        all.Define("current_date() date", (call, _) => PgTimes.DateOf(GetLocalTransactionStart(call)));
         all.Define("statement_timestamp() timestamptz", (call, _) => PgTimes.Timestamp(call.Context.StatementStart));
         all.Define("clock_timestamp() timestamptz", (_, _) => PgTimes.Timestamp(TimeProvider.System.GetUtcNow()), isVolatile: true);
     }
 
     /// <summary>The start of the transaction as a local time of the session's zone, in microseconds.</summary>
-    public static long Local(PgCall call) => PgZones.ToLocal(Now(call), call.Zone);
+    public static long GetLocalTransactionStart(PgCall call) => PgZones.ToLocal(GetTransactionStart(call), call.Zone);
 
-    private static long Now(PgCall call) => PgTimes.MicrosOf(PgTimes.Timestamp(call.Context.Session.TransactionStart));
+    private static long GetTransactionStart(PgCall call) => PgTimes.MicrosOf(PgTimes.Timestamp(call.Context.Session.TransactionStart));
 
-    private static long Rounded(long micros, object?[] arguments) => PgTimes.Round(micros, Math.Clamp((int)arguments[0]!, 0, 6));
+    private static long RoundToPrecision(long micros, object?[] arguments) => PgTimes.Round(micros, Math.Clamp((int)arguments[0]!, 0, 6));
 
-    private static string? Setting(PgCall call, string name, bool allowMissing)
+    private static string? GetSetting(PgCall call, string name, bool allowMissing)
     {
         var value = call.Context.Session.Setting(name);
         if (value is null && !allowMissing)
@@ -50,7 +50,7 @@ internal static class PgSessionFunctions
         return value;
     }
 
-    private static string? Set(PgCall call, object?[] values)
+    private static string? SetConfig(PgCall call, object?[] values)
     {
         call.Context.Session.Set((string)values[0]!, (string)values[1]!, (bool)values[2]!);
         return call.Context.Session.Setting((string)values[0]!);

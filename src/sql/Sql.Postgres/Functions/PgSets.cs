@@ -10,15 +10,15 @@ internal static class PgSets
         all.Add("unnest(anyarray) setof anyelement", (IList items) => items.Cast<object?>());
         foreach (var hasStep in new[] { false, true })
         {
-            all.Define(GetSeriesSignature("int4", hasStep), (_, values) => IntegerSeries(values).Select(number => (object?)(int)number));
-            all.Define(GetSeriesSignature("int8", hasStep), (_, values) => IntegerSeries(values).Select(number => (object?)number));
+            all.Define(GetSeriesSignature("int4", hasStep), (_, values) => GenerateIntegerSeries(values).Select(number => (object?)(int)number));
+            all.Define(GetSeriesSignature("int8", hasStep), (_, values) => GenerateIntegerSeries(values).Select(number => (object?)number));
             all.Define(GetSeriesSignature("numeric", hasStep), (_, values) => GenerateNumericSeries(values));
         }
 
-        all.Define("generate_series(timestamptz, timestamptz, interval) setof timestamptz", (call, values) => Times(values, call.Zone));
-        all.Define("generate_series(timestamp, timestamp, interval) setof timestamp", (_, values) => Times(values, null));
-        all.Define("generate_subscripts(any, int4) setof int4", (call, values) => Subscripts(call, values));
-        all.Define("generate_subscripts(any, int4, bool) setof int4", (call, values) => Subscripts(call, values));
+        all.Define("generate_series(timestamptz, timestamptz, interval) setof timestamptz", (call, values) => GenerateTimeSeries(values, call.Zone));
+        all.Define("generate_series(timestamp, timestamp, interval) setof timestamp", (_, values) => GenerateTimeSeries(values, null));
+        all.Define("generate_subscripts(any, int4) setof int4", (call, values) => GenerateSubscripts(call, values));
+        all.Define("generate_subscripts(any, int4, bool) setof int4", (call, values) => GenerateSubscripts(call, values));
         all.Define(
             "_PG_EXPANDARRAY(anyarray) setof any",
             (_, values) => ((IList)values[0]!).Cast<object?>().Select((item, index) => (object?)new[] { item, index + 1 }),
@@ -31,19 +31,19 @@ internal static class PgSets
         return $"generate_series({type}, {type}{stepParameter}) setof {type}";
     }
 
-    private static SqlException ZeroStep() => SqlError.Of(SqlError.InvalidParameterValue, "a series with the step 0 would never end");
+    private static SqlException CreateZeroStepError() => SqlError.Of(SqlError.InvalidParameterValue, "a series with the step 0 would never end");
 
-    private static IEnumerable<long> IntegerSeries(object?[] values)
+    private static IEnumerable<long> GenerateIntegerSeries(object?[] values)
     {
-        var last = PgCasts.Long(values[1]!);
-        var step = values.Length > 2 ? PgCasts.Long(values[2]!) : 1;
+        var last = PgCasts.ToInt64(values[1]!);
+        var step = values.Length > 2 ? PgCasts.ToInt64(values[2]!) : 1;
         if (step == 0)
         {
-            throw ZeroStep();
+            throw CreateZeroStepError();
         }
 
         // Int128 keeps the step past the last value from overflowing.
-        for (Int128 number = PgCasts.Long(values[0]!); step > 0 ? number <= last : number >= last; number += step)
+        for (Int128 number = PgCasts.ToInt64(values[0]!); step > 0 ? number <= last : number >= last; number += step)
         {
             yield return (long)number;
         }
@@ -52,18 +52,18 @@ internal static class PgSets
     private static IEnumerable<object?> GenerateNumericSeries(object?[] values)
     {
         var step = values.Length > 2 ? values[2]! : 1m;
-        return Series(values, PgNumbers.SignOf(step), number => PgNumbers.Add(number, step));
+        return GenerateSeries(values, PgNumbers.SignOf(step), number => PgNumbers.Add(number, step));
     }
 
-    private static IEnumerable<object?> Times(object?[] values, TimeZoneInfo? zone) =>
-        Series(values, Int128.Sign(((Interval)values[2]!).Span), time => PgTimes.Add(time, (Interval)values[2]!, zone));
+    private static IEnumerable<object?> GenerateTimeSeries(object?[] values, TimeZoneInfo? zone) =>
+        GenerateSeries(values, Int128.Sign(((Interval)values[2]!).Span), time => PgTimes.Add(time, (Interval)values[2]!, zone));
 
     /// <param name="values">Begin with the first and the last value.</param>
-    private static IEnumerable<object?> Series(object?[] values, int direction, Func<object, object> next)
+    private static IEnumerable<object?> GenerateSeries(object?[] values, int direction, Func<object, object> next)
     {
         if (direction == 0)
         {
-            throw ZeroStep();
+            throw CreateZeroStepError();
         }
 
         var first = values[0]!;
@@ -73,7 +73,7 @@ internal static class PgSets
         }
     }
 
-    private static IEnumerable<object?> Subscripts(PgCall call, object?[] values)
+    private static IEnumerable<object?> GenerateSubscripts(PgCall call, object?[] values)
     {
         if (PgTypes.ItemOf(call.Types[0]) is null)
         {

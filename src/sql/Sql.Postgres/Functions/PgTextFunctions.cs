@@ -22,12 +22,12 @@ internal static partial class PgTextFunctions
     private static void AddConcatenationFunctions(PgFunctions all)
     {
         all.Add("||(text, text) text", (string left, string right) => Join("", [left, right]));
-        all.Define("||(text, anynonarray) text", (call, values) => Join("", [(string)values[0]!, AsText(call, values, 1)!]));
-        all.Define("||(anynonarray, text) text", (call, values) => Join("", [AsText(call, values, 0)!, (string)values[1]!]));
-        all.Define("concat(any, any...) text", (call, values) => Join("", Shown(call, values, 0)), takesNull: true);
+        all.Define("||(text, anynonarray) text", (call, values) => Join("", [(string)values[0]!, CastArgumentToText(call, values, 1)!]));
+        all.Define("||(anynonarray, text) text", (call, values) => Join("", [CastArgumentToText(call, values, 0)!, (string)values[1]!]));
+        all.Define("concat(any, any...) text", (call, values) => Join("", FormatNonNullArguments(call, values, 0)), takesNull: true);
         all.Define(
-            "concat_ws(text, any...) text", (call, values) => values[0] is string separator ? Join(separator, Shown(call, values, 1)) : null, takesNull: true);
-        all.Define("format(text, any...) text", (call, values) => values[0] is string form ? Format(form, call, values) : null, takesNull: true);
+            "concat_ws(text, any...) text", (call, values) => values[0] is string separator ? Join(separator, FormatNonNullArguments(call, values, 1)) : null, takesNull: true);
+        all.Define("format(text, any...) text", (call, values) => values[0] is string form ? ExpandFormatString(form, call, values) : null, takesNull: true);
     }
 
     private static void AddCharacterFunctions(PgFunctions all)
@@ -44,20 +44,20 @@ internal static partial class PgTextFunctions
 
     private static void AddSubstringFunctions(PgFunctions all)
     {
-        all.Add("substring|substr(text, int4) text", (string text, int from) => CodePoints.Part(text, from - 1L, long.MaxValue));
+        all.Add("substring|substr(text, int4) text", (string text, int from) => CodePoints.Substring(text, from - 1L, long.MaxValue));
         all.Add("substring|substr(text, int4, int4) text", (string text, int from, int count) =>
-            CodePoints.Part(text, from - 1L, EndOf(from, count)));
+            CodePoints.Substring(text, from - 1L, GetSubstringEnd(from, count)));
         all.Add("overlay(text, text, int4) text", (string text, string part, int from) => Overlay(text, part, from, CodePoints.Count(part)));
         all.Add<string, string, int, int>("overlay(text, text, int4, int4) text", Overlay);
         all.Add("left(text, int4) text", (string text, int count) =>
         {
             var end = count < 0 ? CodePoints.Count(text) + count : count;
-            return CodePoints.Part(text, 0, end);
+            return CodePoints.Substring(text, 0, end);
         });
         all.Add("right(text, int4) text", (string text, int count) =>
         {
             var start = count < 0 ? -(long)count : CodePoints.Count(text) - count;
-            return CodePoints.Part(text, start, long.MaxValue);
+            return CodePoints.Substring(text, start, long.MaxValue);
         });
         all.Add("position|strpos(text, text) int4", (string text, string substring) =>
         {
@@ -74,20 +74,20 @@ internal static partial class PgTextFunctions
     {
         foreach (var (name, isLeft, isRight) in new[] { ("ltrim", true, false), ("rtrim", false, true), ("btrim", true, true) })
         {
-            all.Add($"{name}(text) text", (string text) => Trim(text, " ", isLeft, isRight));
-            all.Add($"{name}(text, text) text", (string text, string characters) => Trim(text, characters, isLeft, isRight));
+            all.Add($"{name}(text) text", (string text) => TrimCharacters(text, " ", isLeft, isRight));
+            all.Add($"{name}(text, text) text", (string text, string characters) => TrimCharacters(text, characters, isLeft, isRight));
         }
 
         foreach (var (name, isLeft) in new[] { ("lpad", true), ("rpad", false) })
         {
-            all.Add($"{name}(text, int4) text", (string text, int length) => Pad(text, length, " ", isLeft));
-            all.Add($"{name}(text, int4, text) text", (string text, int length, string fill) => Pad(text, length, fill, isLeft));
+            all.Add($"{name}(text, int4) text", (string text, int length) => PadToLength(text, length, " ", isLeft));
+            all.Add($"{name}(text, int4, text) text", (string text, int length, string fill) => PadToLength(text, length, fill, isLeft));
         }
 
         all.Add<string, int>("repeat(text, int4) text", Repeat);
         all.Add("reverse(text) text", (string text) => string.Concat(text.EnumerateRunes().Reverse()));
         all.Add("replace(text, text, text) text", (string text, string old, string replacement) =>
-            old.Length == 0 ? text : Join(replacement, Allocations.Split(text, old)));
+            old.Length == 0 ? text : Join(replacement, Allocations.ReserveAndSplit(text, old)));
         all.Add<string, string, string>("translate(text, text, text) text", Translate);
         all.Add<string, string, int>("split_part(text, text, int4) text", SplitPart);
     }
@@ -96,22 +96,22 @@ internal static partial class PgTextFunctions
     {
         foreach (var (name, result) in new[] { ("string_to_array", "text[]"), ("string_to_table", "setof text") })
         {
-            all.Define($"{name}(text, text) {result}", (_, values) => Split(values), takesNull: true);
-            all.Define($"{name}(text, text, text) {result}", (_, values) => Split(values), takesNull: true);
+            all.Define($"{name}(text, text) {result}", (_, values) => SplitToArray(values), takesNull: true);
+            all.Define($"{name}(text, text, text) {result}", (_, values) => SplitToArray(values), takesNull: true);
         }
 
         all.Define("array_to_string(anyarray, text) text", JoinItems, takesNull: true);
         all.Define("array_to_string(anyarray, text, text) text", JoinItems, takesNull: true);
-        all.Add<string>("quote_ident(text) text", PgNames.Quoted);
-        all.Define("quote_literal(any) text", (call, values) => Literal(AsText(call, values, 0)));
-        all.Define("quote_nullable(any) text", (call, values) => Literal(AsText(call, values, 0)), takesNull: true);
-        all.Add<string>("parse_ident(text) text[]", Identifiers);
+        all.Add<string>("quote_ident(text) text", PgNames.QuoteIfNeeded);
+        all.Define("quote_literal(any) text", (call, values) => QuoteLiteral(CastArgumentToText(call, values, 0)));
+        all.Define("quote_nullable(any) text", (call, values) => QuoteLiteral(CastArgumentToText(call, values, 0)), takesNull: true);
+        all.Add<string>("parse_ident(text) text[]", ParseIdentifiers);
         all.Add("to_hex(int4) text", (int number) => number.ToString("x", CultureInfo.InvariantCulture));
         all.Add("to_hex(int8) text", (long number) => number.ToString("x", CultureInfo.InvariantCulture));
     }
 
     /// <summary>The exclusive, zero-based end of a substring whose start is one-based.</summary>
-    public static long EndOf(int from, int count)
+    public static long GetSubstringEnd(int from, int count)
     {
         if (count < 0)
         {
@@ -152,13 +152,13 @@ internal static partial class PgTextFunctions
             throw SqlError.Of(SqlError.InvalidParameterValue, "fields are counted from 1, or from -1 at the end; there is no field 0");
         }
 
-        var parts = Allocations.Split(text, separator);
+        var parts = Allocations.ReserveAndSplit(text, separator);
         var index = number > 0 ? number - 1 : parts.Length + number;
         return parts.ElementAtOrDefault(index) ?? "";
     }
 
     /// <summary>An argument as a cast to text gives it.</summary>
-    private static string? AsText(PgCall call, object?[] values, int index) => values[index] switch
+    private static string? CastArgumentToText(PgCall call, object?[] values, int index) => values[index] switch
     {
         null => null,
         true => "true",
@@ -168,7 +168,7 @@ internal static partial class PgTextFunctions
     };
 
     /// <summary>The arguments from an index that are not null, as clients see them.</summary>
-    private static List<string> Shown(PgCall call, object?[] values, int from) =>
+    private static List<string> FormatNonNullArguments(PgCall call, object?[] values, int from) =>
         [.. values.Index().Skip(from).Where(entry => entry.Item is not null).Select(
             entry => PgText.Format(entry.Item!, call.Types[entry.Index], call.Context))];
 
@@ -186,7 +186,7 @@ internal static partial class PgTextFunctions
         return Join(separator, [.. texts.OfType<string>()]);
     }
 
-    private static List<object?>? Split(object?[] values)
+    private static List<object?>? SplitToArray(object?[] values)
     {
         if (values[0] is not string text)
         {
@@ -199,18 +199,18 @@ internal static partial class PgTextFunctions
         }
 
         var nullText = values.ElementAtOrDefault(2);
-        var parts = values[1] is string separator ? Allocations.Split(text, separator) : Allocations.Characters(text);
+        var parts = values[1] is string separator ? Allocations.ReserveAndSplit(text, separator) : Allocations.ReserveAndSplitCharacters(text);
         return [.. parts.Select(part => part.Equals(nullText) ? null : part)];
     }
 
     private static string Overlay(string text, string part, int from, int count)
     {
-        var prefix = CodePoints.Part(text, 0, EndOf(1, Math.Max(from, 0) - 1));
-        var suffix = CodePoints.Part(text, from - 1L + count, long.MaxValue);
+        var prefix = CodePoints.Substring(text, 0, GetSubstringEnd(1, Math.Max(from, 0) - 1));
+        var suffix = CodePoints.Substring(text, from - 1L + count, long.MaxValue);
         return Join("", [prefix, part, suffix]);
     }
 
-    private static string Trim(string text, string characters, bool isLeft, bool isRight)
+    private static string TrimCharacters(string text, string characters, bool isLeft, bool isRight)
     {
         var rest = text.AsSpan();
         var runesToTrim = characters.EnumerateRunes().ToList();
@@ -245,18 +245,18 @@ internal static partial class PgTextFunctions
         return new StringBuilder().Insert(0, text, Math.Max(count, 0)).ToString();
     }
 
-    private static string Pad(string text, int length, string fill, bool isLeft)
+    private static string PadToLength(string text, int length, string fill, bool isLeft)
     {
         var missing = (long)length - CodePoints.Count(text);
         if (missing <= 0 || fill.Length == 0)
         {
-            return CodePoints.Part(text, 0, length);
+            return CodePoints.Substring(text, 0, length);
         }
 
         PgText.CheckLength(length);
         CallGuard.Reserve(3L * sizeof(char) * length);
         var repetitions = (int)((missing - 1) / CodePoints.Count(fill)) + 1;
-        var padding = CodePoints.Part(Repeat(fill, repetitions), 0, missing);
+        var padding = CodePoints.Substring(Repeat(fill, repetitions), 0, missing);
         return isLeft ? padding + text : text + padding;
     }
 
@@ -272,7 +272,7 @@ internal static partial class PgTextFunctions
         return string.Concat(text.EnumerateRunes().Select(letter => replacements.GetValueOrDefault(letter) ?? letter.ToString()));
     }
 
-    private static string Literal(string? text)
+    private static string QuoteLiteral(string? text)
     {
         if (text is null)
         {
@@ -284,7 +284,7 @@ internal static partial class PgTextFunctions
         return $"{prefix}'{escaped}'";
     }
 
-    private static List<object?> Identifiers(string text)
+    private static List<object?> ParseIdentifiers(string text)
     {
         var tokens = PgLexer.Scan(text).SkipLast(1).ToList();
         var endsWithName = tokens.Count % 2 == 1;
@@ -303,13 +303,13 @@ internal static partial class PgTextFunctions
             token.Kind == TokenKind.Word ? text[token.Start..token.End].ToLowerInvariant() : token.Text;
     }
 
-    private static string Format(string form, PgCall call, object?[] values)
+    private static string ExpandFormatString(string form, PgCall call, object?[] values)
     {
         var index = 0;
         var length = 0L;
         return Placeholder().Replace(form, match =>
         {
-            if (Allocations.Counted(match).Value == "%%")
+            if (Allocations.ReserveMatch(match).Value == "%%")
             {
                 return "%";
             }
@@ -325,15 +325,15 @@ internal static partial class PgTextFunctions
             text = match.Groups["kind"].Value switch
             {
                 "s" => text ?? "",
-                "L" => Literal(text),
+                "L" => QuoteLiteral(text),
                 "I" =>
-                    PgNames.Quoted(text ?? throw SqlError.Of(SqlError.NullValueNotAllowed, "%I needs a name, and its argument is null")),
+                    PgNames.QuoteIfNeeded(text ?? throw SqlError.Of(SqlError.NullValueNotAllowed, "%I needs a name, and its argument is null")),
                 var other => throw SqlError.Of(SqlError.InvalidParameterValue, $"unrecognized format() type specifier \"{other}\""),
             };
             // The value is formatted again for each placeholder.
             CallGuard.Reserve(values[index] is string ? Sizes.Of(text) : (int)Growth.Usual * Sizes.Of(values[index]));
             var width = int.Parse("0" + match.Groups["width"].Value, CultureInfo.InvariantCulture);
-            text = Pad(text, Math.Max(width, CodePoints.Count(text)), " ", isLeft: !match.Groups["left"].Success);
+            text = PadToLength(text, Math.Max(width, CodePoints.Count(text)), " ", isLeft: !match.Groups["left"].Success);
             length += text.Length;
             PgText.CheckLength(length);
             return text;

@@ -5,7 +5,7 @@ namespace Milena.Sql.Postgres.Functions;
 /// <summary>Extracts fields of times and intervals, and truncates them to a field.</summary>
 internal static class PgTimeFields
 {
-    private static readonly Cache<string> Units = new(Interval.UnitOf);
+    private static readonly Cache<string> Units = new(Interval.NormalizeUnit);
 
     /// <returns>Null for an infinite time.</returns>
     public static decimal? Extract(string field, object value, SqlType type, TimeZoneInfo zone)
@@ -13,7 +13,7 @@ internal static class PgTimeFields
         var unit = Units.Get(field);
         if (value is Interval span)
         {
-            return OfTime(unit, span.Micros) ?? OfInterval(unit, span) ?? throw Unknown(field, type);
+            return ExtractTimeField(unit, span.Micros) ?? ExtractIntervalField(unit, span) ?? throw CreateInvalidUnitError(field, type);
         }
 
         var micros = type == SqlType.Date ? PgTimes.MicrosOfDate((int)value) : PgTimes.MicrosOf(value);
@@ -27,7 +27,7 @@ internal static class PgTimeFields
             return null;
         }
 
-        return ExtractFromFiniteTime(unit, micros, type, zone) ?? throw Unknown(field, type);
+        return ExtractFromFiniteTime(unit, micros, type, zone) ?? throw CreateInvalidUnitError(field, type);
     }
 
     /// <param name="zone">Null for a timestamp without time zone.</param>
@@ -42,13 +42,13 @@ internal static class PgTimeFields
 
         // Units below a day keep the UTC offset, so that the repeated hour at the end of DST remains two distinct hours.
         var local = zone is null ? micros : PgZones.ToLocal(micros, zone);
-        if (SizeOf(unit) is { } size)
+        if (GetMicrosPerUnit(unit) is { } size)
         {
-            return PgTimes.Timestamp(micros - PgTimes.Modulo(local, size));
+            return PgTimes.BoxTimestamp(micros - PgTimes.Modulo(local, size));
         }
 
         var days = PgTimes.DateOf(local);
-        var (year, month, _) = PgTimes.PartsOf(days);
+        var (year, month, _) = PgTimes.SplitDate(days);
         local = PgTimes.Day * unit switch
         {
             "day" => days,
@@ -59,15 +59,15 @@ internal static class PgTimeFields
             "decade" => PgTimes.DateOf(year - PgTimes.Modulo(year, 10), 1, 1),
             "century" => PgTimes.DateOf(year - PgTimes.Modulo(year - 1, 100), 1, 1),
             "millennium" => PgTimes.DateOf(year - PgTimes.Modulo(year - 1, 1000), 1, 1),
-            _ => throw Unknown(field, zone is null ? SqlType.Timestamp : PgTypes.TimestampTz),
+            _ => throw CreateInvalidUnitError(field, zone is null ? SqlType.Timestamp : PgTypes.TimestampTz),
         };
-        return PgTimes.Timestamp(zone is null ? local : PgZones.ToUtc(local, zone));
+        return PgTimes.BoxTimestamp(zone is null ? local : PgZones.ToUtc(local, zone));
     }
 
     public static Interval Truncate(string field, Interval span)
     {
         var unit = Units.Get(field);
-        if (SizeOf(unit) is { } size)
+        if (GetMicrosPerUnit(unit) is { } size)
         {
             return span with { Micros = span.Micros - (span.Micros % size) };
         }
@@ -85,7 +85,7 @@ internal static class PgTimeFields
             "decade" => 120,
             "century" => 1200,
             "millennium" => 12_000,
-            _ => throw Unknown(field, PgTypes.Interval),
+            _ => throw CreateInvalidUnitError(field, PgTypes.Interval),
         };
         return new Interval(span.Months - (span.Months % monthsPerUnit), 0, 0);
     }
@@ -104,13 +104,13 @@ internal static class PgTimeFields
             "timezone" => offset / PgTimes.Second,
             "timezone_hour" => offset / PgTimes.Hour,
             "timezone_minute" => offset % PgTimes.Hour / PgTimes.Minute,
-            _ when type == SqlType.Time => OfTime(unit, micros),
-            _ when type == SqlType.Date => OfDate(unit, PgTimes.DateOf(local)),
-            _ => OfTime(unit, PgTimes.TimeOf(local)) ?? OfDate(unit, PgTimes.DateOf(local)),
+            _ when type == SqlType.Time => ExtractTimeField(unit, micros),
+            _ when type == SqlType.Date => ExtractDateField(unit, PgTimes.DateOf(local)),
+            _ => ExtractTimeField(unit, PgTimes.TimeOf(local)) ?? ExtractDateField(unit, PgTimes.DateOf(local)),
         };
     }
 
-    private static long? SizeOf(string unit) => unit switch
+    private static long? GetMicrosPerUnit(string unit) => unit switch
     {
         "microsecond" => 1,
         "millisecond" => 1000,
@@ -120,7 +120,7 @@ internal static class PgTimeFields
         _ => null,
     };
 
-    private static decimal? OfTime(string unit, long micros) => unit switch
+    private static decimal? ExtractTimeField(string unit, long micros) => unit switch
     {
         "microsecond" => micros % PgTimes.Minute,
         "millisecond" => micros % PgTimes.Minute * 0.001m,
@@ -130,11 +130,11 @@ internal static class PgTimeFields
         _ => null,
     };
 
-    private static decimal? OfDate(string unit, int days)
+    private static decimal? ExtractDateField(string unit, int days)
     {
         // There is no year, century or millennium 0.
         static int GetPeriodNumber(int year, int size) => year > 0 ? (year + size - 1) / size : -((size - year) / size);
-        var (year, month, day) = PgTimes.PartsOf(days);
+        var (year, month, day) = PgTimes.SplitDate(days);
         return unit switch
         {
             "day" => day,
@@ -147,13 +147,13 @@ internal static class PgTimeFields
             "dow" => PgTimes.WeekdayOf(days),
             "isodow" => ((PgTimes.WeekdayOf(days) + 6) % 7) + 1,
             "doy" => days - PgTimes.DateOf(year, 1, 1) + 1,
-            "week" => PgTimes.WeekOf(days).Week,
-            "isoyear" => GetPeriodNumber(PgTimes.WeekOf(days).Year, 1),
+            "week" => PgTimes.GetIsoWeek(days).Week,
+            "isoyear" => GetPeriodNumber(PgTimes.GetIsoWeek(days).Year, 1),
             _ => null,
         };
     }
 
-    private static decimal? OfInterval(string unit, Interval span) => unit switch
+    private static decimal? ExtractIntervalField(string unit, Interval span) => unit switch
     {
         "day" => span.Days,
         "month" => span.Months % 12,
@@ -166,10 +166,10 @@ internal static class PgTimeFields
         _ => null,
     };
 
-    private static SqlException Unknown(string field, SqlType type)
+    private static SqlException CreateInvalidUnitError(string field, SqlType type)
     {
         var unit = Units.Get(field);
-        var isKnownUnit = SizeOf(unit) is not null || OfDate(unit, 0) is not null || unit.StartsWith("timezone", StringComparison.Ordinal);
+        var isKnownUnit = GetMicrosPerUnit(unit) is not null || ExtractDateField(unit, 0) is not null || unit.StartsWith("timezone", StringComparison.Ordinal);
         if (isKnownUnit)
         {
             return SqlError.Of(SqlError.FeatureNotSupported, $"unit \"{field}\" not supported for type {PgTypes.Display(type)}");

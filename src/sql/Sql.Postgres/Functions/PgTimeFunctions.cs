@@ -24,12 +24,12 @@ internal static class PgTimeFunctions
 
         foreach (var type in new[] { "timestamptz", "timestamp", "time", "interval" })
         {
-            all.Define($"date_part(text, {type}) float8", (call, values) => Part((string)values[0]!, values[1]!, call.Types[1], call.Zone));
+            all.Define($"date_part(text, {type}) float8", (call, values) => ExtractAsDouble((string)values[0]!, values[1]!, call.Types[1], call.Zone));
         }
 
         all.Define(
             "date_part(text, date) float8",
-            (call, values) => Part((string)values[0]!, PgTimes.Timestamp(PgTimes.MicrosOfDate((int)values[1]!)), SqlType.Timestamp, call.Zone));
+            (call, values) => ExtractAsDouble((string)values[0]!, PgTimes.BoxTimestamp(PgTimes.MicrosOfDate((int)values[1]!)), SqlType.Timestamp, call.Zone));
     }
 
     private static void AddTimestampFunctions(PgFunctions all)
@@ -40,10 +40,10 @@ internal static class PgTimeFunctions
             long ToLocalMicros(PgCall call, object? time) =>
                 GetZone(call) is { } zone ? PgZones.ToLocal(PgTimes.MicrosOf(time!), zone) : PgTimes.MicrosOf(time!);
             all.Define($"date_trunc(text, {type}) {type}", (call, values) => PgTimeFields.Truncate((string)values[0]!, values[1]!, GetZone(call)));
-            all.Add<Interval, object, object>($"date_bin(interval, {type}, {type}) {type}", Bin);
-            all.Define($"age({type}, {type}) interval", (call, values) => Age(ToLocalMicros(call, values[0]), ToLocalMicros(call, values[1])));
+            all.Add<Interval, object, object>($"date_bin(interval, {type}, {type}) {type}", ComputeDateBin);
+            all.Define($"age({type}, {type}) interval", (call, values) => ComputeAge(ToLocalMicros(call, values[0]), ToLocalMicros(call, values[1])));
             all.Define($"age({type}) interval", (call, values) =>
-                Age(PgTimes.DateOf(PgSessionFunctions.Local(call)) * PgTimes.Day, ToLocalMicros(call, values[0])));
+                ComputeAge(PgTimes.DateOf(PgSessionFunctions.GetLocalTransactionStart(call)) * PgTimes.Day, ToLocalMicros(call, values[0])));
             all.Add($"isfinite({type}) bool", (object time) => !PgTimes.IsInfinite(PgTimes.MicrosOf(time)));
             all.Define($"to_char({type}, text) text", (call, values) =>
                 PgTimePattern.Format(PgTimes.MicrosOf(values[0]!), GetZone(call), (string)values[1]!));
@@ -51,38 +51,38 @@ internal static class PgTimeFunctions
 
         all.Add("isfinite(date) bool", (int date) => !PgTimes.IsInfiniteDate(date));
         all.Add("date_trunc(text, timestamptz, text) timestamptz", (string field, object time, string zone) =>
-            PgTimeFields.Truncate(field, time, PgZones.OfTime(zone)));
+            PgTimeFields.Truncate(field, time, PgZones.FindPreferringAbbreviation(zone)));
         all.Add("date_trunc(text, interval) interval", (string field, Interval span) => PgTimeFields.Truncate(field, span));
     }
 
     private static void AddConversions(PgFunctions all)
     {
         all.Add("timezone(text, timestamptz) timestamp", (string zone, object time) =>
-            PgTimes.Timestamp(PgZones.ToLocal(PgTimes.MicrosOf(time), PgZones.OfTime(zone))));
+            PgTimes.BoxTimestamp(PgZones.ToLocal(PgTimes.MicrosOf(time), PgZones.FindPreferringAbbreviation(zone))));
         all.Add("timezone(text, timestamp) timestamptz", (string zone, object time) =>
-            PgTimes.Timestamp(PgZones.ToUtc(PgTimes.MicrosOf(time), PgZones.OfTime(zone))));
-        all.Add("timezone(interval, timestamptz) timestamp", (Interval offset, object time) => PgTimes.Add(time, Offset(offset), null));
-        all.Add("timezone(interval, timestamp) timestamptz", (Interval offset, object time) => PgTimes.Add(time, -Offset(offset), null));
+            PgTimes.BoxTimestamp(PgZones.ToUtc(PgTimes.MicrosOf(time), PgZones.FindPreferringAbbreviation(zone))));
+        all.Add("timezone(interval, timestamptz) timestamp", (Interval offset, object time) => PgTimes.Add(time, CheckUtcOffset(offset), null));
+        all.Add("timezone(interval, timestamp) timestamptz", (Interval offset, object time) => PgTimes.Add(time, -CheckUtcOffset(offset), null));
         all.Add("to_char(interval, text) text", (Interval span, string pattern) => PgTimePattern.Format(span, pattern));
-        all.Add<double>("to_timestamp(float8) timestamptz", OfEpoch);
+        all.Add<double>("to_timestamp(float8) timestamptz", ConvertEpochSeconds);
         all.Define("to_timestamp(text, text) timestamptz", (call, values) =>
         {
             var (local, offset) = PgTimePattern.Parse((string)values[0]!, (string)values[1]!);
-            return PgTimes.Timestamp(offset is null ? PgZones.ToUtc(local, call.Zone) : local - offset.Value);
+            return PgTimes.BoxTimestamp(offset is null ? PgZones.ToUtc(local, call.Zone) : local - offset.Value);
         });
         all.Add("to_date(text, text) date", (string text, string pattern) => PgTimes.DateOf(PgTimePattern.Parse(text, pattern).Local));
     }
 
     private static void AddConstructors(PgFunctions all)
     {
-        all.Define("make_date(int4, int4, int4) date", (_, values) => DateOf(values));
-        all.Define("make_time(int4, int4, float8) time", (_, values) => PgTimes.Time(TimeOf(values)));
+        all.Define("make_date(int4, int4, int4) date", (_, values) => MakeDate(values));
+        all.Define("make_time(int4, int4, float8) time", (_, values) => PgTimes.BoxTime(MakeTime(values)));
         const string Parts = "int4, int4, int4, int4, int4, float8";
-        all.Define($"make_timestamp({Parts}) timestamp", (_, values) => PgTimes.Timestamp(LocalOf(values)));
-        all.Define($"make_timestamptz({Parts}) timestamptz", (call, values) => PgTimes.Timestamp(PgZones.ToUtc(LocalOf(values), call.Zone)));
+        all.Define($"make_timestamp({Parts}) timestamp", (_, values) => PgTimes.BoxTimestamp(MakeLocalTimestamp(values)));
+        all.Define($"make_timestamptz({Parts}) timestamptz", (call, values) => PgTimes.BoxTimestamp(PgZones.ToUtc(MakeLocalTimestamp(values), call.Zone)));
         all.Define(
             $"make_timestamptz({Parts}, text) timestamptz",
-            (call, values) => PgText.Parse($"{PgTimeTexts.OfTimestamp(LocalOf(values), null)} {values[6]}", PgTypes.TimestampTz, call.Context));
+            (call, values) => PgText.Parse($"{PgTimeTexts.FormatTimestamp(MakeLocalTimestamp(values), null)} {values[6]}", PgTypes.TimestampTz, call.Context));
         all.Define($"make_interval(int4, {Parts}) interval", (_, values) => MakeInterval(values));
     }
 
@@ -100,10 +100,10 @@ internal static class PgTimeFunctions
         }
     }
 
-    private static double? Part(string field, object value, SqlType type, TimeZoneInfo zone) =>
+    private static double? ExtractAsDouble(string field, object value, SqlType type, TimeZoneInfo zone) =>
         PgTimeFields.Extract(field, value, type, zone) is { } part ? PgCasts.ToDouble(part) : null;
 
-    private static Interval Offset(Interval offset)
+    private static Interval CheckUtcOffset(Interval offset)
     {
         if (offset is not { Months: 0, Days: 0 })
         {
@@ -114,28 +114,28 @@ internal static class PgTimeFunctions
         return offset;
     }
 
-    private static object OfEpoch(double seconds)
+    private static object ConvertEpochSeconds(double seconds)
     {
         if (double.IsInfinity(seconds))
         {
-            return PgTimes.Timestamp(seconds > 0 ? long.MaxValue : long.MinValue);
+            return PgTimes.BoxTimestamp(seconds > 0 ? long.MaxValue : long.MinValue);
         }
 
         if (double.IsNaN(seconds) || Math.Abs(seconds) >= MaxEpochSeconds)
         {
-            throw PgTimes.OutOfRange("timestamp");
+            throw PgTimes.CreateOutOfRangeError("timestamp");
         }
 
         var fractionMicros = (long)Math.Round(seconds % 1 * PgTimes.Second);
-        return PgTimes.Timestamp(((long)seconds * PgTimes.Second) + fractionMicros);
+        return PgTimes.BoxTimestamp(((long)seconds * PgTimes.Second) + fractionMicros);
     }
 
-    private static int DateOf(object?[] parts)
+    private static int MakeDate(object?[] parts)
     {
         var year = (int)parts[0]!;
         if (year == 0)
         {
-            throw PgTimes.OutOfRange("date field value");
+            throw PgTimes.CreateOutOfRangeError("date field value");
         }
 
         // The argument -1 means 1 BC, which is the astronomical year 0.
@@ -143,7 +143,7 @@ internal static class PgTimeFunctions
         return PgTimes.DateOf(astronomicalYear, (int)parts[1]!, (int)parts[2]!);
     }
 
-    private static long TimeOf(object?[] parts)
+    private static long MakeTime(object?[] parts)
     {
         if (parts is [int hour and >= 0 and <= 24, int minute and >= 0 and < 60, double second and >= 0 and <= 60])
         {
@@ -154,12 +154,12 @@ internal static class PgTimeFunctions
             }
         }
 
-        throw PgTimes.OutOfRange("time field value");
+        throw PgTimes.CreateOutOfRangeError("time field value");
     }
 
-    private static long LocalOf(object?[] parts) => (DateOf(parts) * PgTimes.Day) + TimeOf(parts[3..6]);
+    private static long MakeLocalTimestamp(object?[] parts) => (MakeDate(parts) * PgTimes.Day) + MakeTime(parts[3..6]);
 
-    private static object Bin(Interval stride, object time, object origin)
+    private static object ComputeDateBin(Interval stride, object time, object origin)
     {
         if (stride.Months != 0)
         {
@@ -181,27 +181,27 @@ internal static class PgTimeFunctions
 
         if (PgTimes.IsInfinite(start))
         {
-            throw PgTimes.OutOfRange("origin");
+            throw PgTimes.CreateOutOfRangeError("origin");
         }
 
-        return PgTimes.Timestamp(checked(micros - PgTimes.Modulo(micros - start, size)));
+        return PgTimes.BoxTimestamp(checked(micros - PgTimes.Modulo(micros - start, size)));
     }
 
     /// <summary>Subtracts field by field. Missing days are borrowed from the month of the earlier time.</summary>
-    private static Interval Age(long later, long earlier)
+    private static Interval ComputeAge(long later, long earlier)
     {
         if (PgTimes.IsInfinite(later) || PgTimes.IsInfinite(earlier))
         {
-            throw PgTimes.OutOfRange("timestamp");
+            throw PgTimes.CreateOutOfRangeError("timestamp");
         }
 
         if (later < earlier)
         {
-            return -Age(later: earlier, earlier: later);
+            return -ComputeAge(later: earlier, earlier: later);
         }
 
-        var to = PgTimes.PartsOf(PgTimes.DateOf(later));
-        var from = PgTimes.PartsOf(PgTimes.DateOf(earlier));
+        var to = PgTimes.SplitDate(PgTimes.DateOf(later));
+        var from = PgTimes.SplitDate(PgTimes.DateOf(earlier));
         var micros = PgTimes.TimeOf(later) - PgTimes.TimeOf(earlier);
         var days = to.Day - from.Day;
         var months = ((to.Year - from.Year) * 12) + to.Month - from.Month;
@@ -213,7 +213,7 @@ internal static class PgTimeFunctions
         if (days < 0)
         {
             months--;
-            days += PgTimes.DaysIn(from.Year, from.Month);
+            days += PgTimes.GetDaysInMonth(from.Year, from.Month);
         }
 
         return new Interval(months, days, PgTimes.TimeOf(micros));

@@ -21,14 +21,14 @@ internal static class PgTimeOperators
 
         DefineIntervalShift("timestamptz", "timestamptz", (call, time, span) => PgTimes.Add(time, span, call.Zone));
         DefineIntervalShift("timestamp", "timestamp", (_, time, span) => PgTimes.Add(time, span, null));
-        DefineIntervalShift("date", "timestamp", (_, date, span) => PgTimes.Add(Midnight(date), span, null));
-        DefineIntervalShift("time", "time", (_, time, span) => PgTimes.Time(PgTimes.TimeOf(PgTimes.MicrosOf(time) + (span.Micros % PgTimes.Day))));
-        DefineAddition("date", "int4", "date", (_, date, days) => Later((int)date, (int)days));
-        DefineAddition("date", "time", "timestamp", (_, date, time) => PgTimes.Add(Midnight(date), new Interval(0, 0, PgTimes.MicrosOf(time)), null));
-        all.Add("-(date, int4) date", (int date, int days) => Later(date, -(long)days));
+        DefineIntervalShift("date", "timestamp", (_, date, span) => PgTimes.Add(GetStartOfDay(date), span, null));
+        DefineIntervalShift("time", "time", (_, time, span) => PgTimes.BoxTime(PgTimes.TimeOf(PgTimes.MicrosOf(time) + (span.Micros % PgTimes.Day))));
+        DefineAddition("date", "int4", "date", (_, date, days) => AddDays((int)date, (int)days));
+        DefineAddition("date", "time", "timestamp", (_, date, time) => PgTimes.Add(GetStartOfDay(date), new Interval(0, 0, PgTimes.MicrosOf(time)), null));
+        all.Add("-(date, int4) date", (int date, int days) => AddDays(date, -(long)days));
         all.Add("-(date, date) int4", (int later, int earlier) => SubtractDates(later, earlier));
-        all.Add<object, object>("-(timestamptz, timestamptz) interval", Difference);
-        all.Add<object, object>("-(timestamp, timestamp) interval", Difference);
+        all.Add<object, object>("-(timestamptz, timestamptz) interval", SubtractTimestamps);
+        all.Add<object, object>("-(timestamp, timestamp) interval", SubtractTimestamps);
         all.Add("-(time, time) interval", (object later, object earlier) => new Interval(0, 0, PgTimes.MicrosOf(later) - PgTimes.MicrosOf(earlier)));
         all.Add("+(interval, interval) interval", (Interval left, Interval right) => left + right);
         all.Add("-(interval, interval) interval", (Interval left, Interval right) => left - right);
@@ -37,15 +37,15 @@ internal static class PgTimeOperators
         all.Add("*(float8, interval) interval", (double factor, Interval span) => span.Times(factor));
         all.Add("/(interval, float8) interval", (Interval span, double divisor) => span.DividedBy(divisor));
         all.Add("justify_hours(interval) interval", (Interval span) =>
-            Justified(span with { Months = 0 }, hasMonths: false) with { Months = span.Months });
+            JustifyInterval(span with { Months = 0 }, hasMonths: false) with { Months = span.Months });
         all.Add("justify_days(interval) interval", (Interval span) =>
-            Justified(span with { Micros = 0 }, hasMonths: true) with { Micros = span.Micros });
-        all.Add("justify_interval(interval) interval", (Interval span) => Justified(span, hasMonths: true));
+            JustifyInterval(span with { Micros = 0 }, hasMonths: true) with { Micros = span.Micros });
+        all.Add("justify_interval(interval) interval", (Interval span) => JustifyInterval(span, hasMonths: true));
     }
 
-    private static object Midnight(object date) => PgTimes.Timestamp(PgTimes.MicrosOfDate((int)date));
+    private static object GetStartOfDay(object date) => PgTimes.BoxTimestamp(PgTimes.MicrosOfDate((int)date));
 
-    private static int Later(int date, long days) => PgTimes.IsInfiniteDate(date) ? date : PgTimes.Date(date + days);
+    private static int AddDays(int date, long days) => PgTimes.IsInfiniteDate(date) ? date : PgTimes.CheckDateRange(date + days);
 
     private static int SubtractDates(int later, int earlier)
     {
@@ -57,7 +57,7 @@ internal static class PgTimeOperators
         return later - earlier;
     }
 
-    private static Interval Difference(object later, object earlier)
+    private static Interval SubtractTimestamps(object later, object earlier)
     {
         var to = PgTimes.MicrosOf(later);
         var from = PgTimes.MicrosOf(earlier);
@@ -66,11 +66,11 @@ internal static class PgTimeOperators
             throw SqlError.Of(SqlError.DatetimeFieldOverflow, "cannot subtract infinite timestamps");
         }
 
-        return Justified(new Interval(0, 0, checked(to - from)), hasMonths: false);
+        return JustifyInterval(new Interval(0, 0, checked(to - from)), hasMonths: false);
     }
 
     /// <summary>Carries each 24 hours into a day and, with <paramref name="hasMonths"/>, each 30 days into a month.</summary>
-    private static Interval Justified(Interval span, bool hasMonths)
+    private static Interval JustifyInterval(Interval span, bool hasMonths)
     {
         var (days, micros) = Int128.DivRem(span.Span, PgTimes.Day);
         if (hasMonths)

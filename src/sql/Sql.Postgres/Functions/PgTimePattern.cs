@@ -15,7 +15,7 @@ internal static partial class PgTimePattern
     /// <summary>The length of "September" and "Wednesday".</summary>
     private const int LongestNameLength = 9;
 
-    private static readonly Cache<Part[]> Known = new(pattern => [.. Parts().Matches(pattern).Select(CreatePart)]);
+    private static readonly Cache<Part[]> ParsedPatterns = new(pattern => [.. Parts().Matches(pattern).Select(CreatePart)]);
 
     /// <param name="zone">Null for a timestamp without time zone.</param>
     /// <returns>Null for an infinite time or an empty pattern.</returns>
@@ -29,39 +29,39 @@ internal static partial class PgTimePattern
         var offset = zone is null ? 0 : PgZones.OffsetAt(micros, zone);
         var days = PgTimes.DateOf(micros + offset);
         var time = PgTimes.TimeOf(micros + offset);
-        var (year, month, day) = PgTimes.PartsOf(days);
+        var (year, month, day) = PgTimes.SplitDate(days);
         return Format(pattern, part => part.Key switch
         {
-            "MONTH" or "MON" => part.Name(DateTimeFormatInfo.InvariantInfo.MonthNames[month - 1]),
-            "DAY" or "DY" => part.Name(DateTimeFormatInfo.InvariantInfo.DayNames[PgTimes.WeekdayOf(days)]),
-            "D" => part.Number(PgTimes.WeekdayOf(days) + 1, 1),
-            "ID" => part.Number(((PgTimes.WeekdayOf(days) + 6) % 7) + 1, 1),
-            "DDD" => part.Number(days - PgTimes.DateOf(year, 1, 1) + 1, 3),
-            "W" => part.Number((day + 6) / 7, 1),
-            "WW" => part.Number(((days - PgTimes.DateOf(year, 1, 1)) / 7) + 1, 2),
-            "IW" => part.Number(PgTimes.WeekOf(days).Week, 2),
-            "IYYY" or "IYY" or "IY" or "I" => part.Year(YearOfEra(PgTimes.WeekOf(days).Year)),
-            "Q" => part.Number((month + 2) / 3, 1),
-            "CC" => part.Number(GetCentury(year), 2),
-            "J" => part.Number(days + JulianDayOfUnixEpoch, 1),
-            "BC" or "AD" => part.Cased(year > 0 ? "AD" : "BC"),
-            "OF" => PgTimeTexts.OfOffset(offset),
-            "TZH" => PgTimeTexts.OfOffset(offset)[..3],
-            "TZM" => PgTimeTexts.OfOffset(offset, hasMinutes: true)[4..],
+            "MONTH" or "MON" => part.FormatName(DateTimeFormatInfo.InvariantInfo.MonthNames[month - 1]),
+            "DAY" or "DY" => part.FormatName(DateTimeFormatInfo.InvariantInfo.DayNames[PgTimes.WeekdayOf(days)]),
+            "D" => part.FormatNumber(PgTimes.WeekdayOf(days) + 1, 1),
+            "ID" => part.FormatNumber(((PgTimes.WeekdayOf(days) + 6) % 7) + 1, 1),
+            "DDD" => part.FormatNumber(days - PgTimes.DateOf(year, 1, 1) + 1, 3),
+            "W" => part.FormatNumber((day + 6) / 7, 1),
+            "WW" => part.FormatNumber(((days - PgTimes.DateOf(year, 1, 1)) / 7) + 1, 2),
+            "IW" => part.FormatNumber(PgTimes.GetIsoWeek(days).Week, 2),
+            "IYYY" or "IYY" or "IY" or "I" => part.FormatYear(GetYearOfEra(PgTimes.GetIsoWeek(days).Year)),
+            "Q" => part.FormatNumber((month + 2) / 3, 1),
+            "CC" => part.FormatNumber(GetCentury(year), 2),
+            "J" => part.FormatNumber(days + JulianDayOfUnixEpoch, 1),
+            "BC" or "AD" => part.ApplyCase(year > 0 ? "AD" : "BC"),
+            "OF" => PgTimeTexts.FormatOffset(offset),
+            "TZH" => PgTimeTexts.FormatOffset(offset)[..3],
+            "TZM" => PgTimeTexts.FormatOffset(offset, hasMinutes: true)[4..],
             "TZ" when zone is null => "",
-            "TZ" when zone.Equals(TimeZoneInfo.Utc) => part.Cased("UTC"),
-            "TZ" => PgTimeTexts.OfOffset(offset),
-            _ => Common(part, YearOfEra(year), month, day, time),
+            "TZ" when zone.Equals(TimeZoneInfo.Utc) => part.ApplyCase("UTC"),
+            "TZ" => PgTimeTexts.FormatOffset(offset),
+            _ => FormatCommonField(part, GetYearOfEra(year), month, day, time),
         });
     }
 
     public static string? Format(Interval span, string pattern) =>
-        Format(pattern, part => Common(part, span.Months / 12, span.Months % 12, span.Days, span.Micros));
+        Format(pattern, part => FormatCommonField(part, span.Months / 12, span.Months % 12, span.Days, span.Micros));
 
     /// <returns>The time that the text shows, and its offset from UTC if it has one.</returns>
     public static (long Local, long? Offset) Parse(string text, string pattern)
     {
-        var fields = ReadFields(text, Known.Get(pattern));
+        var fields = ReadFields(text, ParsedPatterns.Get(pattern));
         int GetField(string key, int otherwise = 0) => fields.GetValueOrDefault(key, otherwise);
         if (GetField("HH12", 1) is < 1 or > 12)
         {
@@ -121,7 +121,7 @@ internal static partial class PgTimePattern
             if (part.Key.Length > 0)
             {
                 at += Math.Max(0, text.AsSpan(at).IndexOfAnyExcept(' '));
-                at += Read(part.Key, text, at, isFixedWidth: nextKey.Length > 0 && part.IsFilled, fields);
+                at += ReadField(part.Key, text, at, isFixedWidth: nextKey.Length > 0 && part.IsFilled, fields);
                 at += part.Suffix.Length;
                 continue;
             }
@@ -142,14 +142,14 @@ internal static partial class PgTimePattern
     private static int GetCentury(int year) => year > 0 ? (year + 99) / 100 : (year / 100) - 1;
 
     /// <summary>The year 0 is 1 BC, the year -1 is 2 BC, and so on.</summary>
-    private static int YearOfEra(int year) => year > 0 ? year : 1 - year;
+    private static int GetYearOfEra(int year) => year > 0 ? year : 1 - year;
 
     /// <summary>Reads one field.</summary>
     /// <param name="isFixedWidth">
     /// Whether another field follows without a separator, so that this one has no more digits than its name has letters.
     /// </param>
     /// <returns>How many characters were read.</returns>
-    private static int Read(string key, string text, int at, bool isFixedWidth, Dictionary<string, int> fields)
+    private static int ReadField(string key, string text, int at, bool isFixedWidth, Dictionary<string, int> fields)
     {
         if (key is "MONTH" or "MON" or "DAY" or "DY" or "AM" or "PM")
         {
@@ -221,26 +221,26 @@ internal static partial class PgTimePattern
             return null;
         }
 
-        var texts = Array.ConvertAll(Known.Get(pattern), part => part.Key.Length == 0 ? part.Text : formatField(part));
+        var texts = Array.ConvertAll(ParsedPatterns.Get(pattern), part => part.Key.Length == 0 ? part.Text : formatField(part));
         return PgTextFunctions.Join("", texts);
     }
 
     /// <summary>The fields that both timestamps and intervals have.</summary>
-    private static string Common(Part part, int year, int month, int day, long time) => part.Key switch
+    private static string FormatCommonField(Part part, int year, int month, int day, long time) => part.Key switch
     {
-        "YYYY" or "YYY" or "YY" or "Y" => part.Year(year),
-        "MM" => part.Number(month, 2),
-        "DD" => part.Number(day, 2),
-        "HH24" => part.Number(time / PgTimes.Hour, 2),
-        "HH12" or "HH" => part.Number(GetHourOfHalfDay(time), 2),
-        "MI" => part.Number(time / PgTimes.Minute % 60, 2),
-        "SS" => part.Number(time / PgTimes.Second % 60, 2),
-        "SSSS" or "SSSSS" => part.Number(time / PgTimes.Second, 1),
+        "YYYY" or "YYY" or "YY" or "Y" => part.FormatYear(year),
+        "MM" => part.FormatNumber(month, 2),
+        "DD" => part.FormatNumber(day, 2),
+        "HH24" => part.FormatNumber(time / PgTimes.Hour, 2),
+        "HH12" or "HH" => part.FormatNumber(GetHourOfHalfDay(time), 2),
+        "MI" => part.FormatNumber(time / PgTimes.Minute % 60, 2),
+        "SS" => part.FormatNumber(time / PgTimes.Second % 60, 2),
+        "SSSS" or "SSSSS" => part.FormatNumber(time / PgTimes.Second, 1),
         "MS" => FormatFraction(time, digits: 3),
         "US" => FormatFraction(time, digits: 6),
         ['F', 'F', var digit] => FormatFraction(time, digits: digit - '0'),
-        "AM" or "PM" => part.Cased(IsBeforeNoon(time) ? "AM" : "PM"),
-        "A.M." or "P.M." => part.Cased(IsBeforeNoon(time) ? "A.M." : "P.M."),
+        "AM" or "PM" => part.ApplyCase(IsBeforeNoon(time) ? "AM" : "PM"),
+        "A.M." or "P.M." => part.ApplyCase(IsBeforeNoon(time) ? "A.M." : "P.M."),
         _ => throw SqlError.Of(SqlError.InvalidDatetimeFormat, $"the field \"{part.Text}\" is not supported for this value"),
     };
 
@@ -271,7 +271,7 @@ internal static partial class PgTimePattern
     private sealed record Part(string Key, string Text, bool IsFilled, string Suffix)
     {
         /// <summary>Follows the case of the pattern: <c>month</c>, <c>Month</c> or <c>MONTH</c>.</summary>
-        public string Cased(string word)
+        public string ApplyCase(string word)
         {
             if (char.IsLower(Text[0]))
             {
@@ -281,24 +281,24 @@ internal static partial class PgTimePattern
             return char.IsLower(Text[1]) ? word : word.ToUpperInvariant();
         }
 
-        public string Name(string name)
+        public string FormatName(string name)
         {
             if (Key is "MON" or "DY")
             {
-                return Cased(name[..3]);
+                return ApplyCase(name[..3]);
             }
 
-            return Cased(IsFilled ? name.PadRight(LongestNameLength) : name);
+            return ApplyCase(IsFilled ? name.PadRight(LongestNameLength) : name);
         }
 
-        public string Year(int year)
+        public string FormatYear(int year)
         {
             var width = Key.Length;
-            var number = width == 4 ? year : year % (int)Decimals.Power(width);
-            return Number(number, width);
+            var number = width == 4 ? year : year % (int)Decimals.PowerOfTen(width);
+            return FormatNumber(number, width);
         }
 
-        public string Number(long number, int width)
+        public string FormatNumber(long number, int width)
         {
             var minDigits = IsFilled ? width : 1;
             var text = number.ToString($"D{minDigits}", CultureInfo.InvariantCulture);

@@ -8,12 +8,12 @@ namespace Milena.Sql.Postgres.Parsing;
 /// <summary>Splits statements in PostgreSQL's dialect into tokens.</summary>
 internal sealed class PgLexer(string text)
 {
-    private const string OperatorSigns = "+-*/<>=~!@#%^&|`?";
+    private const string OperatorCharacters = "+-*/<>=~!@#%^&|`?";
 
     /// <summary>PostgreSQL's limit.</summary>
     private const int MaxOperatorLength = 63;
 
-    private int _at;
+    private int _position;
 
     /// <exception cref="SqlException">A string or comment is not terminated, or a character is not valid.</exception>
     public static List<Token> Read(string text)
@@ -37,55 +37,55 @@ internal sealed class PgLexer(string text)
         Token token;
         do
         {
-            token = lexer.Next();
+            token = lexer.ReadToken();
             yield return token;
         }
         while (token.Kind != TokenKind.End);
     }
 
-    public static bool IsOperator(Token token) => token.Kind == TokenKind.Symbol && OperatorSigns.Contains(token.Text[0], StringComparison.Ordinal);
+    public static bool IsOperator(Token token) => token.Kind == TokenKind.Symbol && OperatorCharacters.Contains(token.Text[0], StringComparison.Ordinal);
 
-    private static bool BeginsWord(char first) => char.IsAsciiLetter(first) || first is '_' or > '\x7F';
+    private static bool IsWordStart(char first) => char.IsAsciiLetter(first) || first is '_' or > '\x7F';
 
-    private char Ahead(int count = 0) => _at + count < text.Length ? text[_at + count] : '\0';
+    private char Peek(int count = 0) => _position + count < text.Length ? text[_position + count] : '\0';
 
-    private bool IsAt(string prefix) => text.AsSpan(_at).StartsWith(prefix, StringComparison.Ordinal);
+    private bool IsAt(string prefix) => text.AsSpan(_position).StartsWith(prefix, StringComparison.Ordinal);
 
     private bool IsAtComment() => IsAt("--") || IsAt("/*");
 
-    private Token Next()
+    private Token ReadToken()
     {
-        SkipBlanks();
-        var start = _at;
-        var (kind, value) = Ahead() switch
+        SkipWhitespaceAndComments();
+        var start = _position;
+        var (kind, value) = Peek() switch
         {
-            _ when _at == text.Length => (TokenKind.End, ""),
-            '\'' => (TokenKind.Text, Quoted(hasEscapes: false)),
-            'e' or 'E' or 'n' or 'N' when Ahead(1) == '\'' => (TokenKind.Text, ReadPrefixedString()),
+            _ when _position == text.Length => (TokenKind.End, ""),
+            '\'' => (TokenKind.Text, ReadQuoted(hasEscapes: false)),
+            'e' or 'E' or 'n' or 'N' when Peek(1) == '\'' => (TokenKind.Text, ReadPrefixedString()),
             '"' => (TokenKind.QuotedName, ReadQuotedName()),
-            '$' when char.IsAsciiDigit(Ahead(1)) => (TokenKind.Parameter, ReadParameterNumber()),
-            '$' => (TokenKind.Text, DollarQuoted()),
-            >= '0' and <= '9' => Number(),
-            '.' when char.IsAsciiDigit(Ahead(1)) => Number(),
-            var first when BeginsWord(first) => (TokenKind.Word, Word()),
-            _ => (TokenKind.Symbol, Symbol()),
+            '$' when char.IsAsciiDigit(Peek(1)) => (TokenKind.Parameter, ReadParameterNumber()),
+            '$' => (TokenKind.Text, ReadDollarQuoted()),
+            >= '0' and <= '9' => ReadNumber(),
+            '.' when char.IsAsciiDigit(Peek(1)) => ReadNumber(),
+            var first when IsWordStart(first) => (TokenKind.Word, ReadWord()),
+            _ => (TokenKind.Symbol, ReadSymbol()),
         };
-        return new Token(kind, value, start, _at);
+        return new Token(kind, value, start, _position);
     }
 
     private string ReadPrefixedString()
     {
-        var hasEscapes = Ahead() is 'e' or 'E';
-        _at++;
-        return Quoted(hasEscapes);
+        var hasEscapes = Peek() is 'e' or 'E';
+        _position++;
+        return ReadQuoted(hasEscapes);
     }
 
     private string ReadQuotedName()
     {
-        var name = Quoted(hasEscapes: false);
+        var name = ReadQuoted(hasEscapes: false);
         if (name.Length == 0)
         {
-            throw SyntaxError("zero-length delimited identifier");
+            throw CreateSyntaxError("zero-length delimited identifier");
         }
 
         return name;
@@ -93,28 +93,28 @@ internal sealed class PgLexer(string text)
 
     private string ReadParameterNumber()
     {
-        _at++;
-        var start = _at;
+        _position++;
+        var start = _position;
         SkipDigits();
-        return text[start.._at];
+        return text[start.._position];
     }
 
-    private void SkipBlanks()
+    private void SkipWhitespaceAndComments()
     {
         while (true)
         {
-            if (Ahead() is ' ' or (>= '\t' and <= '\r') or '\uFEFF')
+            if (Peek() is ' ' or (>= '\t' and <= '\r') or '\uFEFF')
             {
-                _at++;
+                _position++;
             }
             else if (IsAt("--"))
             {
-                var commentLength = text.AsSpan(_at).IndexOfAny('\n', '\r');
-                _at = commentLength < 0 ? text.Length : _at + commentLength;
+                var commentLength = text.AsSpan(_position).IndexOfAny('\n', '\r');
+                _position = commentLength < 0 ? text.Length : _position + commentLength;
             }
             else if (IsAt("/*"))
             {
-                SkipComment();
+                SkipBlockComment();
             }
             else
             {
@@ -124,62 +124,62 @@ internal sealed class PgLexer(string text)
     }
 
     /// <summary>Comments may be nested.</summary>
-    private void SkipComment()
+    private void SkipBlockComment()
     {
         var depth = 0;
         do
         {
-            if (_at >= text.Length)
+            if (_position >= text.Length)
             {
-                throw SyntaxError("unterminated /* comment");
+                throw CreateSyntaxError("unterminated /* comment");
             }
 
             if (IsAt("/*"))
             {
                 depth++;
-                _at += 2;
+                _position += 2;
             }
             else if (IsAt("*/"))
             {
                 depth--;
-                _at += 2;
+                _position += 2;
             }
             else
             {
-                _at++;
+                _position++;
             }
         }
         while (depth > 0);
     }
 
-    private string Quoted(bool hasEscapes)
+    private string ReadQuoted(bool hasEscapes)
     {
-        var quote = text[_at++];
+        var quote = text[_position++];
         var value = new StringBuilder();
         while (true)
         {
-            if (_at >= text.Length)
+            if (_position >= text.Length)
             {
-                throw SyntaxError(quote == '"' ? "unterminated quoted identifier" : "unterminated quoted string");
+                throw CreateSyntaxError(quote == '"' ? "unterminated quoted identifier" : "unterminated quoted string");
             }
 
-            if (hasEscapes && Ahead() == '\\')
+            if (hasEscapes && Peek() == '\\')
             {
-                value.Append(Escaped());
+                value.Append(ReadEscapeSequence());
             }
-            else if (Ahead() != quote)
+            else if (Peek() != quote)
             {
-                value.Append(Ahead());
-                _at++;
+                value.Append(Peek());
+                _position++;
             }
-            else if (Ahead(1) == quote)
+            else if (Peek(1) == quote)
             {
                 value.Append(quote);
-                _at += 2;
+                _position += 2;
             }
             else
             {
-                _at++;
+                _position++;
                 if (quote == '"' || !TryContinueString())
                 {
                     return value.ToString();
@@ -191,13 +191,13 @@ internal sealed class PgLexer(string text)
     /// <summary>Two strings are joined if only white space with a line break separates them.</summary>
     private bool TryContinueString()
     {
-        var blanks = text.AsSpan(_at).IndexOfAnyExcept(" \t\r\n");
-        if (blanks < 0 || Ahead(blanks) != '\'' || !text.AsSpan(_at, blanks).Contains('\n'))
+        var blanks = text.AsSpan(_position).IndexOfAnyExcept(" \t\r\n");
+        if (blanks < 0 || Peek(blanks) != '\'' || !text.AsSpan(_position, blanks).Contains('\n'))
         {
             return false;
         }
 
-        _at += blanks + 1;
+        _position += blanks + 1;
         return true;
     }
 
@@ -205,16 +205,16 @@ internal sealed class PgLexer(string text)
 
     private bool TryReadByteEscape(out byte value)
     {
-        if (IsAt(@"\x") && char.IsAsciiHexDigit(Ahead(2)))
+        if (IsAt(@"\x") && char.IsAsciiHexDigit(Peek(2)))
         {
-            _at += 2;
+            _position += 2;
             value = ReadByte(char.IsAsciiHexDigit, maxDigits: 2, radix: 16);
             return true;
         }
 
-        if (Ahead() == '\\' && IsOctalDigit(Ahead(1)))
+        if (Peek() == '\\' && IsOctalDigit(Peek(1)))
         {
-            _at++;
+            _position++;
             value = ReadByte(IsOctalDigit, maxDigits: 3, radix: 8);
             return true;
         }
@@ -225,16 +225,16 @@ internal sealed class PgLexer(string text)
 
     private byte ReadByte(Func<char, bool> isDigit, int maxDigits, int radix)
     {
-        var start = _at;
-        while (_at - start < maxDigits && isDigit(Ahead()))
+        var start = _position;
+        while (_position - start < maxDigits && isDigit(Peek()))
         {
-            _at++;
+            _position++;
         }
 
-        return (byte)Convert.ToInt32(text[start.._at], radix);
+        return (byte)Convert.ToInt32(text[start.._position], radix);
     }
 
-    private string Escaped()
+    private string ReadEscapeSequence()
     {
         // Octal and hexadecimal escapes stand for bytes, of which several may make one character.
         var bytes = new List<byte>();
@@ -253,8 +253,8 @@ internal sealed class PgLexer(string text)
             return Encoding.UTF8.GetString([.. bytes]);
         }
 
-        var sign = Ahead(1);
-        _at += 2;
+        var sign = Peek(1);
+        _position += 2;
         return sign switch
         {
             'b' => "\b",
@@ -262,34 +262,34 @@ internal sealed class PgLexer(string text)
             'n' => "\n",
             'r' => "\r",
             't' => "\t",
-            'u' => CodePoint(digits: 4),
-            'U' => CodePoint(digits: 8),
+            'u' => ReadUnicodeEscape(digits: 4),
+            'U' => ReadUnicodeEscape(digits: 8),
             _ => sign.ToString(),
         };
     }
 
-    private string CodePoint(int digits)
+    private string ReadUnicodeEscape(int digits)
     {
-        var point = Hex(digits);
+        var point = ReadHexDigits(digits);
         var isHighSurrogate = point is >= 0xD800 and < 0xDC00;
         if (isHighSurrogate && IsAt("\\u"))
         {
-            _at += 2;
-            point = Rune.TryCreate((char)point, (char)Hex(4), out var pair) ? pair.Value : 0;
+            _position += 2;
+            point = Rune.TryCreate((char)point, (char)ReadHexDigits(4), out var pair) ? pair.Value : 0;
         }
 
         if (point <= 0 || !Rune.IsValid(point))
         {
-            throw SyntaxError("invalid Unicode escape value");
+            throw CreateSyntaxError("invalid Unicode escape value");
         }
 
         return char.ConvertFromUtf32(point);
     }
 
-    private int Hex(int digits)
+    private int ReadHexDigits(int digits)
     {
-        _at += digits;
-        if (_at > text.Length || !int.TryParse(text.AsSpan(_at - digits, digits), NumberStyles.AllowHexSpecifier, null, out var number))
+        _position += digits;
+        if (_position > text.Length || !int.TryParse(text.AsSpan(_position - digits, digits), NumberStyles.AllowHexSpecifier, null, out var number))
         {
             throw SqlError.Of(SqlError.InvalidEscapeSequence, "invalid Unicode escape");
         }
@@ -297,111 +297,111 @@ internal sealed class PgLexer(string text)
         return number;
     }
 
-    private string DollarQuoted()
+    private string ReadDollarQuoted()
     {
         var length = 1;
-        while (BeginsWord(Ahead(length)) || char.IsAsciiDigit(Ahead(length)))
+        while (IsWordStart(Peek(length)) || char.IsAsciiDigit(Peek(length)))
         {
             length++;
         }
 
-        if (Ahead(length) != '$')
+        if (Peek(length) != '$')
         {
-            throw SyntaxError("syntax error at or near \"$\"");
+            throw CreateSyntaxError("syntax error at or near \"$\"");
         }
 
-        var tag = text.Substring(_at, length + 1);
-        var start = _at + tag.Length;
+        var tag = text.Substring(_position, length + 1);
+        var start = _position + tag.Length;
         var end = text.IndexOf(tag, start, StringComparison.Ordinal);
         if (end < 0)
         {
-            throw SyntaxError("unterminated dollar-quoted string");
+            throw CreateSyntaxError("unterminated dollar-quoted string");
         }
 
-        _at = end + tag.Length;
+        _position = end + tag.Length;
         return text[start..end];
     }
 
-    private (TokenKind, string) Number()
+    private (TokenKind, string) ReadNumber()
     {
-        var start = _at;
+        var start = _position;
         var integerEnd = SkipDigits();
-        if (Ahead() == '.')
+        if (Peek() == '.')
         {
-            _at++;
+            _position++;
             SkipDigits();
         }
 
-        var exponentStart = Ahead(1) is '+' or '-' ? 2 : 1;
-        if (Ahead() is 'e' or 'E' && char.IsAsciiDigit(Ahead(exponentStart)))
+        var exponentStart = Peek(1) is '+' or '-' ? 2 : 1;
+        if (Peek() is 'e' or 'E' && char.IsAsciiDigit(Peek(exponentStart)))
         {
-            _at += exponentStart;
+            _position += exponentStart;
             SkipDigits();
         }
 
-        if (BeginsWord(Ahead()))
+        if (IsWordStart(Peek()))
         {
-            throw SyntaxError($"trailing junk after numeric literal at or near \"{text[start..(_at + 1)]}\"");
+            throw CreateSyntaxError($"trailing junk after numeric literal at or near \"{text[start..(_position + 1)]}\"");
         }
 
-        var kind = _at == integerEnd ? TokenKind.Integer : TokenKind.Decimal;
-        return (kind, text[start.._at]);
+        var kind = _position == integerEnd ? TokenKind.Integer : TokenKind.Decimal;
+        return (kind, text[start.._position]);
     }
 
     private int SkipDigits()
     {
-        while (char.IsAsciiDigit(Ahead()))
+        while (char.IsAsciiDigit(Peek()))
         {
-            _at++;
+            _position++;
         }
 
-        return _at;
+        return _position;
     }
 
-    private string Word()
+    private string ReadWord()
     {
-        var start = _at;
-        while (BeginsWord(Ahead()) || char.IsAsciiDigit(Ahead()) || Ahead() == '$')
+        var start = _position;
+        while (IsWordStart(Peek()) || char.IsAsciiDigit(Peek()) || Peek() == '$')
         {
-            _at++;
+            _position++;
         }
 
-        return text[start.._at].ToUpperInvariant();
+        return text[start.._position].ToUpperInvariant();
     }
 
-    private string Symbol()
+    private string ReadSymbol()
     {
-        var start = _at;
+        var start = _position;
         if (IsAt("::") || IsAt(":="))
         {
-            _at += 2;
-            return text[start.._at];
+            _position += 2;
+            return text[start.._position];
         }
 
-        if ("()[],.;:".Contains(Ahead(), StringComparison.Ordinal))
+        if ("()[],.;:".Contains(Peek(), StringComparison.Ordinal))
         {
-            _at++;
-            return text[start.._at];
+            _position++;
+            return text[start.._position];
         }
 
-        while (_at - start < MaxOperatorLength && OperatorSigns.Contains(Ahead(), StringComparison.Ordinal) && !IsAtComment())
+        while (_position - start < MaxOperatorLength && OperatorCharacters.Contains(Peek(), StringComparison.Ordinal) && !IsAtComment())
         {
-            _at++;
+            _position++;
         }
 
         // An operator of the SQL standard's signs does not end with + or -, so that a<-1 compares with a negative number.
-        while (_at - start > 1 && text[_at - 1] is '+' or '-' && !text.AsSpan(start, _at - start).ContainsAny("~!@#%^&|`?"))
+        while (_position - start > 1 && text[_position - 1] is '+' or '-' && !text.AsSpan(start, _position - start).ContainsAny("~!@#%^&|`?"))
         {
-            _at--;
+            _position--;
         }
 
-        return text[start.._at] switch
+        return text[start.._position] switch
         {
-            "" => throw SyntaxError($"syntax error at or near \"{Ahead()}\""),
+            "" => throw CreateSyntaxError($"syntax error at or near \"{Peek()}\""),
             "!=" => "<>",
             var symbol => symbol,
         };
     }
 
-    private SqlException SyntaxError(string message) => new(message) { State = SqlError.SyntaxError, Position = Math.Min(_at, text.Length) + 1 };
+    private SqlException CreateSyntaxError(string message) => new(message) { State = SqlError.SyntaxError, Position = Math.Min(_position, text.Length) + 1 };
 }

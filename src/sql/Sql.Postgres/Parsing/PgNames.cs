@@ -6,7 +6,7 @@ namespace Milena.Sql.Postgres.Parsing;
 internal static class PgNames
 {
     /// <summary>Keywords that name neither a column nor a function.</summary>
-    public static readonly IReadOnlySet<string> Reserved = Words(
+    public static readonly IReadOnlySet<string> Reserved = SplitWords(
         "ALL ANALYSE ANALYZE AND ANY ARRAY AS ASC ASYMMETRIC BOTH CASE CAST CHECK COLLATE COLUMN CONSTRAINT CREATE CURRENT_CATALOG CURRENT_DATE "
             + "CURRENT_ROLE CURRENT_TIME CURRENT_TIMESTAMP CURRENT_USER DEFAULT DEFERRABLE DESC DISTINCT DO ELSE END EXCEPT FALSE FETCH FOR FOREIGN "
             + "FROM GRANT GROUP HAVING IN INITIALLY INTERSECT INTO LATERAL LEADING LIMIT LOCALTIME LOCALTIMESTAMP NOT NULL OFFSET ON ONLY OR ORDER "
@@ -14,26 +14,26 @@ internal static class PgNames
             + "WHEN WHERE WINDOW WITH");
 
     /// <summary>Keywords that may name a function, and no column.</summary>
-    private static readonly HashSet<string> ForFunctions = Words(
+    private static readonly HashSet<string> FunctionNameKeywords = SplitWords(
         "AUTHORIZATION BINARY COLLATION CONCURRENTLY CROSS CURRENT_SCHEMA FREEZE FULL ILIKE INNER IS ISNULL JOIN LEFT LIKE NATURAL NOTNULL OUTER "
             + "OVERLAPS RIGHT SIMILAR TABLESAMPLE VERBOSE");
 
     /// <summary>Keywords that may name a column, and that PostgreSQL quotes all the same.</summary>
-    private static readonly HashSet<string> ForColumns = Words(
+    private static readonly HashSet<string> ColumnNameKeywords = SplitWords(
         "BETWEEN BIGINT BIT BOOLEAN CHAR CHARACTER COALESCE DEC DECIMAL EXISTS EXTRACT FLOAT GREATEST GROUPING INOUT INT INTEGER INTERVAL LEAST "
             + "NATIONAL NCHAR NONE NORMALIZE NULLIF NUMERIC OUT OVERLAY POSITION PRECISION REAL ROW SETOF SMALLINT SUBSTRING TIME TIMESTAMP TREAT "
             + "TRIM VALUES VARCHAR");
 
     /// <summary>The name under which a stream, table or column of ksqlDB is known in this dialect.</summary>
-    public static string Shown(string name) => name.Any(char.IsLower) ? name : name.ToLowerInvariant();
+    public static string ToDisplayName(string name) => name.Any(char.IsLower) ? name : name.ToLowerInvariant();
 
     /// <summary>The name as a statement has to write it.</summary>
-    public static string Quoted(string name)
+    public static string QuoteIfNeeded(string name)
     {
         var word = name.ToUpperInvariant();
         var isPlain = name.Length > 0 && !char.IsAsciiDigit(name[0])
             && name.All(character => character is (>= 'a' and <= 'z') or (>= '0' and <= '9') or '_');
-        if (isPlain && IsColumnName(word) && !ForColumns.Contains(word))
+        if (isPlain && IsColumnName(word) && !ColumnNameKeywords.Contains(word))
         {
             return name;
         }
@@ -42,13 +42,13 @@ internal static class PgNames
     }
 
     /// <param name="word">In upper case.</param>
-    public static bool IsColumnName(string word) => !Reserved.Contains(word) && !ForFunctions.Contains(word);
+    public static bool IsColumnName(string word) => !Reserved.Contains(word) && !FunctionNameKeywords.Contains(word);
 
     /// <param name="word">In upper case.</param>
     public static bool IsFunctionName(string word) => !Reserved.Contains(word);
 
     /// <summary>The name of a result column that has no alias.</summary>
-    public static string Of(Expression value) => Strong(value) ?? value switch
+    public static string GetDefaultColumnName(Expression value) => FindInherentName(value) ?? value switch
     {
         Cast cast => PgTypes.NameOf(cast.Type).TrimStart('_'),
         Case => "case",
@@ -56,15 +56,15 @@ internal static class PgNames
     };
 
     /// <summary>The name that an expression keeps even inside a cast; null if it has none.</summary>
-    private static string? Strong(Expression? value) => value switch
+    private static string? FindInherentName(Expression? value) => value switch
     {
         ColumnReference column => column.Name,
         Call call => call.Name.ToLowerInvariant(),
         Field field => field.Name,
-        Cast cast => Strong(cast.Value),
-        Case @case => Strong(@case.Else),
-        Subscript subscript => Strong(subscript.Value),
-        Slice slice => Strong(slice.Value),
+        Cast cast => FindInherentName(cast.Value),
+        Case @case => FindInherentName(@case.Else),
+        Subscript subscript => FindInherentName(subscript.Value),
+        Slice slice => FindInherentName(slice.Value),
         ArrayOf or SubQuery { Kind: SubQueryKind.Array } => "array",
         RowOf => "row",
         SubQuery { Kind: SubQueryKind.Exists } => "exists",
@@ -72,7 +72,7 @@ internal static class PgNames
         _ => null,
     };
 
-    private static string? FindItemName(SelectItem item) => item.Alias ?? Strong(item.Value);
+    private static string? FindItemName(SelectItem item) => item.Alias ?? FindInherentName(item.Value);
 
-    private static HashSet<string> Words(string words) => [.. words.Split(' ')];
+    private static HashSet<string> SplitWords(string words) => [.. words.Split(' ')];
 }

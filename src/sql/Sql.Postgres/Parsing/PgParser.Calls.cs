@@ -10,42 +10,42 @@ internal partial class PgParser
     /// <summary>The windows that the WINDOW clause of the current SELECT names.</summary>
     private Dictionary<string, Over> _windows = [];
 
-    private Call CallRest(string name)
+    private Call ParseCallAfterName(string name)
     {
         Expect("(");
         var call = name switch
         {
-            "EXTRACT" => Extract(),
-            "POSITION" => Position(),
-            "TRIM" => Trim(),
-            "SUBSTRING" or "OVERLAY" => new Call(name, WithKeywords()),
-            "MAKE_INTERVAL" => new Call(name, ByNames(IntervalParts)),
-            _ => Arguments(name),
+            "EXTRACT" => ParseExtractArguments(),
+            "POSITION" => ParsePositionArguments(),
+            "TRIM" => ParseTrimArguments(),
+            "SUBSTRING" or "OVERLAY" => new Call(name, ParseKeywordArguments()),
+            "MAKE_INTERVAL" => new Call(name, ParseNamedArguments(IntervalParts)),
+            _ => ParseOrdinaryArguments(name),
         };
         Expect(")");
         if (TryTake("WITHIN", "GROUP"))
         {
             Expect("(", "ORDER", "BY");
-            call = call with { OrderBy = List(Ordering), IsWithinGroup = true };
+            call = call with { OrderBy = ReadSeparated(ParseOrdering), IsWithinGroup = true };
             Expect(")");
         }
 
         if (TryTake("FILTER", "(", "WHERE"))
         {
-            call = call with { Filter = Expression() };
+            call = call with { Filter = ParseExpression() };
             Expect(")");
         }
 
         if (TryTake("OVER"))
         {
-            var window = Current.Is("(") ? Window() : WindowNamed(Name());
+            var window = Current.Is("(") ? ParseWindow() : GetNamedWindow(ParseName());
             call = call with { Over = window };
         }
 
         return call;
     }
 
-    private Call Arguments(string name)
+    private Call ParseOrdinaryArguments(string name)
     {
         var isDistinct = !TryTake("ALL") && TryTake("DISTINCT");
         List<Expression> arguments = [];
@@ -55,32 +55,32 @@ internal partial class PgParser
         }
         else if (!Current.Is(")"))
         {
-            arguments = List(Expression);
+            arguments = ReadSeparated(ParseExpression);
         }
 
         if (Current.Is("=>") || Current.Is(":="))
         {
-            throw Missing($"a named argument of {name.ToLowerInvariant()}");
+            throw CreateUnsupportedError($"a named argument of {name.ToLowerInvariant()}");
         }
 
-        return new Call(name, arguments) { IsDistinct = isDistinct, OrderBy = TryTake("ORDER", "BY") ? List(Ordering) : [] };
+        return new Call(name, arguments) { IsDistinct = isDistinct, OrderBy = TryTake("ORDER", "BY") ? ReadSeparated(ParseOrdering) : [] };
     }
 
-    private Call Extract()
+    private Call ParseExtractArguments()
     {
-        var field = Current.Kind == TokenKind.Text ? Take().Text : Label();
+        var field = Current.Kind == TokenKind.Text ? Take().Text : ParseLabel();
         Expect("FROM");
-        return new Call("EXTRACT", [new Literal(field), Expression()]);
+        return new Call("EXTRACT", [new Literal(field), ParseExpression()]);
     }
 
-    private Call Position()
+    private Call ParsePositionArguments()
     {
-        var substring = Tighter(Binding.Like);
+        var substring = ParseTighterThan(Binding.Like);
         Expect("IN");
-        return new Call("POSITION", [Expression(), substring]);
+        return new Call("POSITION", [ParseExpression(), substring]);
     }
 
-    private Call Trim()
+    private Call ParseTrimArguments()
     {
         var name = "BTRIM";
         if (TryTake("LEADING"))
@@ -93,31 +93,31 @@ internal partial class PgParser
         }
 
         TryTake("BOTH");
-        var arguments = Current.Is("FROM") ? [] : List(Expression);
+        var arguments = Current.Is("FROM") ? [] : ReadSeparated(ParseExpression);
         if (TryTake("FROM"))
         {
             // TRIM(characters FROM text) means BTRIM(text, characters).
-            arguments = [.. List(Expression), .. arguments];
+            arguments = [.. ReadSeparated(ParseExpression), .. arguments];
         }
 
         return new Call(name, arguments);
     }
 
     /// <summary>Reads arguments with commas, or with PLACING, FROM and FOR between them.</summary>
-    private List<Expression> WithKeywords()
+    private List<Expression> ParseKeywordArguments()
     {
-        var arguments = List(Expression);
+        var arguments = ReadSeparated(ParseExpression);
         if (TryTake("PLACING"))
         {
-            arguments.Add(Expression());
+            arguments.Add(ParseExpression());
         }
 
-        var from = TryTake("FROM") ? Expression() : null;
-        var count = TryTake("FOR") ? Expression() : null;
+        var from = TryTake("FROM") ? ParseExpression() : null;
+        var count = TryTake("FOR") ? ParseExpression() : null;
         // FROM may also follow FOR. With FOR alone, the start is 1.
         if (from is null && TryTake("FROM"))
         {
-            from = Expression();
+            from = ParseExpression();
         }
 
         if (count is not null)
@@ -129,7 +129,7 @@ internal partial class PgParser
     }
 
     /// <summary>Reads arguments that may be named, as in <c>days => 3</c>. Those that are left out are 0.</summary>
-    private Expression[] ByNames(string[] names)
+    private Expression[] ParseNamedArguments(string[] names)
     {
         var arguments = Array.ConvertAll(names, _ => (Expression)new Literal(0));
         if (Current.Is(")"))
@@ -143,7 +143,7 @@ internal partial class PgParser
             var index = position;
             if (Peek().Is("=>") || Peek().Is(":="))
             {
-                index = Array.IndexOf(names, Label());
+                index = Array.IndexOf(names, ParseLabel());
                 At++;
             }
 
@@ -152,7 +152,7 @@ internal partial class PgParser
                 throw Wrong();
             }
 
-            arguments[index] = Expression();
+            arguments[index] = ParseExpression();
             position++;
         }
         while (TryTake(","));
@@ -162,7 +162,7 @@ internal partial class PgParser
 
     /// <summary>Reads the WINDOW clause of the SELECT that has just begun, because the calls that name its windows come before it.</summary>
     /// <returns>The indexes of the clause's first token and of the token after it; -1 if there is no such clause.</returns>
-    private (int Start, int End) NamedWindows()
+    private (int Start, int End) ParseWindowClauseAhead()
     {
         var resumeAt = At;
         _windows = [];
@@ -172,13 +172,13 @@ internal partial class PgParser
             {
                 var start = At;
                 At++;
-                List(DefineWindow);
+                ReadSeparated(ParseWindowDefinition);
                 var end = At;
                 At = resumeAt;
                 return (start, end);
             }
 
-            var lastSkipped = Current.Is("(") ? ClosingOf(At) : At;
+            var lastSkipped = Current.Is("(") ? FindClosingParenthesis(At) : At;
             At = Math.Min(lastSkipped + 1, Tokens.Count - 1);
         }
 
@@ -186,39 +186,39 @@ internal partial class PgParser
         return (-1, -1);
     }
 
-    private Over DefineWindow()
+    private Over ParseWindowDefinition()
     {
-        var name = Name();
+        var name = ParseName();
         Expect("AS");
-        _windows[name] = Window();
+        _windows[name] = ParseWindow();
         return _windows[name];
     }
 
-    private Over WindowNamed(string name) =>
-        _windows.GetValueOrDefault(name) ?? throw Rejected(SqlError.UndefinedObject, $"window \"{name}\" does not exist");
+    private Over GetNamedWindow(string name) =>
+        _windows.GetValueOrDefault(name) ?? throw CreateError(SqlError.UndefinedObject, $"window \"{name}\" does not exist");
 
-    private Over Window()
+    private Over ParseWindow()
     {
         Expect("(");
         Over over;
         if (IsName && Current is not { Kind: TokenKind.Word, Text: "PARTITION" or "ROWS" or "RANGE" or "GROUPS" })
         {
-            over = WindowNamed(Name());
+            over = GetNamedWindow(ParseName());
         }
         else
         {
-            var partitionBy = TryTake("PARTITION", "BY") ? List(Expression) : [];
+            var partitionBy = TryTake("PARTITION", "BY") ? ReadSeparated(ParseExpression) : [];
             over = new Over(partitionBy, [], null);
         }
 
         if (over.OrderBy.Count == 0 && TryTake("ORDER", "BY"))
         {
-            over = over with { OrderBy = List(Ordering) };
+            over = over with { OrderBy = ReadSeparated(ParseOrdering) };
         }
 
         if (TryParseFrameUnit() is { } unit)
         {
-            over = over with { Frame = Frame(unit) };
+            over = over with { Frame = ParseFrame(unit) };
         }
 
         Expect(")");
@@ -240,30 +240,30 @@ internal partial class PgParser
         return TryTake("GROUPS") ? FrameUnit.Groups : null;
     }
 
-    private Frame Frame(FrameUnit unit)
+    private Frame ParseFrame(FrameUnit unit)
     {
         var isBetween = TryTake("BETWEEN");
-        var start = Bound();
+        var start = ParseFrameBound();
         if (isBetween && !TryTake("AND"))
         {
             throw Wrong();
         }
 
-        var end = isBetween ? Bound() : new FrameBound(BoundKind.CurrentRow, null);
+        var end = isBetween ? ParseFrameBound() : new FrameBound(BoundKind.CurrentRow, null);
         if (!TryTake("EXCLUDE", "NO", "OTHERS") && Current.Is("EXCLUDE"))
         {
-            throw Missing("EXCLUDE");
+            throw CreateUnsupportedError("EXCLUDE");
         }
 
         if (start.Kind == BoundKind.UnboundedFollowing || end.Kind == BoundKind.UnboundedPreceding || start.Kind > end.Kind)
         {
-            throw Rejected(SqlError.WindowingError, "the frame of a window ends before it starts");
+            throw CreateError(SqlError.WindowingError, "the frame of a window ends before it starts");
         }
 
         return new Frame(unit, start, end);
     }
 
-    private FrameBound Bound()
+    private FrameBound ParseFrameBound()
     {
         if (TryTake("UNBOUNDED", "PRECEDING"))
         {
@@ -280,7 +280,7 @@ internal partial class PgParser
             return new FrameBound(BoundKind.CurrentRow, null);
         }
 
-        var offset = Tighter(Binding.And);
+        var offset = ParseTighterThan(Binding.And);
         if (TryTake("PRECEDING"))
         {
             return new FrameBound(BoundKind.Preceding, offset);

@@ -11,8 +11,8 @@ internal partial class PgParser
 
     private static readonly string[] IntervalFields = ["YEAR", "MONTH", "DAY", "HOUR", "MINUTE", "SECOND"];
 
-    private int _operators;
-    private bool _isWithin;
+    private int _operatorCount;
+    private bool _isInExpression;
 
     /// <summary>How tightly operators bind, the weakest first.</summary>
     private enum Binding
@@ -32,48 +32,48 @@ internal partial class PgParser
         Sign,
     }
 
-    protected Expression Expression() => Tighter(Binding.None);
+    protected Expression ParseExpression() => ParseTighterThan(Binding.None);
 
-    private static Expression Negated(bool isNegated, Expression expression) => isNegated ? new Unary("NOT", expression) : expression;
+    private static Expression NegateIf(bool isNegated, Expression expression) => isNegated ? new Unary("NOT", expression) : expression;
 
     /// <summary>Reads an expression whose operators bind more tightly than <paramref name="outerBinding"/>.</summary>
-    private Expression Tighter(Binding outerBinding) => Nested(() =>
+    private Expression ParseTighterThan(Binding outerBinding) => ReadNested(() =>
     {
-        var isNested = _isWithin;
-        _isWithin = true;
+        var isNested = _isInExpression;
+        _isInExpression = true;
         if (!isNested)
         {
-            _operators = 0;
+            _operatorCount = 0;
         }
 
-        var left = Prefixed();
-        for (var binding = NextBinding(); binding > outerBinding; binding = NextBinding())
+        var left = ParsePrefixExpression();
+        for (var binding = PeekBinding(); binding > outerBinding; binding = PeekBinding())
         {
             CountOperator();
-            left = Infix(left, binding);
+            left = ParseInfix(left, binding);
 
             // Comparisons are not associative: a < b < c is a syntax error.
-            if (binding == Binding.Comparison && left is Binary && NextBinding() == Binding.Comparison)
+            if (binding == Binding.Comparison && left is Binary && PeekBinding() == Binding.Comparison)
             {
                 throw Wrong();
             }
         }
 
-        _isWithin = isNested;
+        _isInExpression = isNested;
         return left;
     });
 
     private void CountOperator()
     {
-        if (_operators >= MaxOperators)
+        if (_operatorCount >= MaxOperators)
         {
             throw Wrong($"more than {MaxOperators} operators are in one expression; IN compares a value with many others");
         }
 
-        _operators++;
+        _operatorCount++;
     }
 
-    private Binding NextBinding() => Current.Text switch
+    private Binding PeekBinding() => Current.Text switch
     {
         _ when Current.Kind is not (TokenKind.Word or TokenKind.Symbol) => Binding.None,
         "OR" => Binding.Or,
@@ -92,26 +92,26 @@ internal partial class PgParser
         _ => PgLexer.IsOperator(Current) ? Binding.Other : Binding.None,
     };
 
-    private Expression Infix(Expression left, Binding binding)
+    private Expression ParseInfix(Expression left, Binding binding)
     {
         switch (binding)
         {
             case Binding.Or or Binding.And:
-                return new Binary(Take().Text, left, Tighter(binding));
+                return new Binary(Take().Text, left, ParseTighterThan(binding));
             case Binding.Is:
-                return Test(left);
+                return ParseIsTest(left);
             case Binding.Like:
-                return Predicate(left);
+                return ParsePredicate(left);
             case Binding.Zone:
                 Expect("AT", "TIME", "ZONE");
-                return new Call("TIMEZONE", [Tighter(binding), left]);
+                return new Call("TIMEZONE", [ParseTighterThan(binding), left]);
             default:
-                var sign = Operator();
-                return Quantification(sign, left) ?? new Binary(sign, left, Tighter(binding));
+                var sign = ParseOperator();
+                return TryParseAnyOrAll(sign, left) ?? new Binary(sign, left, ParseTighterThan(binding));
         }
     }
 
-    private string Operator()
+    private string ParseOperator()
     {
         if (!TryTake("OPERATOR", "("))
         {
@@ -130,7 +130,7 @@ internal partial class PgParser
     }
 
     /// <returns>Null unless ANY or ALL follows.</returns>
-    private Expression? Quantification(string sign, Expression left)
+    private Expression? TryParseAnyOrAll(string sign, Expression left)
     {
         var isAll = TryTake("ALL", "(");
         if (!isAll && !TryTake("ANY", "(") && !TryTake("SOME", "("))
@@ -143,35 +143,35 @@ internal partial class PgParser
         Expression result;
         if (!IsQuery)
         {
-            result = new Quantified(sign, left, Expression(), isAll);
+            result = new Quantified(sign, left, ParseExpression(), isAll);
         }
         else if (sign == membershipSign)
         {
-            result = Negated(isAll, InQuery(left));
+            result = NegateIf(isAll, ParseInSubquery(left));
         }
         else
         {
-            result = new Quantified(sign, left, ItemsOfQuery(left), isAll);
+            result = new Quantified(sign, left, ParseSubqueryAsArray(left), isAll);
         }
 
         Expect(")");
         return result;
     }
 
-    private Expression InQuery(Expression left)
+    private Expression ParseInSubquery(Expression left)
     {
         if (left is RowOf)
         {
-            return new Quantified("=", left, ItemsOfQuery(left), IsAll: false);
+            return new Quantified("=", left, ParseSubqueryAsArray(left), IsAll: false);
         }
 
-        return SubQuery(SubQueryKind.In, left);
+        return ParseSubquery(SubQueryKind.In, left);
     }
 
     /// <summary>Reads a query as an array of what can be compared with <paramref name="left"/>: values, or rows.</summary>
-    private SubQuery ItemsOfQuery(Expression left)
+    private SubQuery ParseSubqueryAsArray(Expression left)
     {
-        var query = SubQuery(SubQueryKind.Array, null);
+        var query = ParseSubquery(SubQueryKind.Array, null);
         if (left is not RowOf row)
         {
             return query;
@@ -180,40 +180,40 @@ internal partial class PgParser
         var items = query.Query.Branches[0].First.Items;
         if (items.Count != row.Items.Count && !items.Any(item => item.IsAll))
         {
-            throw Rejected(SqlError.SyntaxError, $"subquery has too {(items.Count > row.Items.Count ? "many" : "few")} columns");
+            throw CreateError(SqlError.SyntaxError, $"subquery has too {(items.Count > row.Items.Count ? "many" : "few")} columns");
         }
 
         // Wrap the query in one that combines its columns into a row: SELECT ROW(#0, #1, …) FROM (query).
         var names = row.Items.Select((_, index) => $"#{index}").ToList();
-        var rows = AllOf(new SourceReference("", "#") { Query = query.Query, ColumnAliases = names }) with
+        var rows = CreateSelectAll(new SourceReference("", "#") { Query = query.Query, ColumnAliases = names }) with
         {
             Items = [new SelectItem(new RowOf([.. names.Select(name => new ColumnReference("#", name))]), "row", IsAll: false, null)],
         };
-        return query with { Query = Whole(rows), Text = $"ROWS {query.Text}" };
+        return query with { Query = ToQueryExpression(rows), Text = $"ROWS {query.Text}" };
     }
 
-    private SubQuery SubQuery(SubQueryKind kind, Expression? value)
+    private SubQuery ParseSubquery(SubQueryKind kind, Expression? value)
     {
         var start = Current.Start;
-        return new SubQuery(kind, value, QueryExpression(), TextFrom(start));
+        return new SubQuery(kind, value, ParseQueryExpression(), GetTextFrom(start));
     }
 
-    private Expression Test(Expression left)
+    private Expression ParseIsTest(Expression left)
     {
         if (!TryTake("IS"))
         {
-            return Negated(Take().Is("NOTNULL"), new IsNull(left));
+            return NegateIf(Take().Is("NOTNULL"), new IsNull(left));
         }
 
         var isNot = TryTake("NOT");
         if (TryTake("DISTINCT", "FROM"))
         {
-            return Negated(!isNot, new Binary("IS NOT DISTINCT", left, Tighter(Binding.Is)));
+            return NegateIf(!isNot, new Binary("IS NOT DISTINCT", left, ParseTighterThan(Binding.Is)));
         }
 
         if (TryTake("TRUE") || TryTake("FALSE"))
         {
-            return Negated(isNot, new Unary($"IS {Before.Text}", left));
+            return NegateIf(isNot, new Unary($"IS {Before.Text}", left));
         }
 
         if (!TryTake("NULL") && !TryTake("UNKNOWN"))
@@ -227,41 +227,41 @@ internal partial class PgParser
             return new Unary("IS NOT NULL", left);
         }
 
-        return Negated(isNot, new IsNull(left));
+        return NegateIf(isNot, new IsNull(left));
     }
 
-    private Expression Predicate(Expression left)
+    private Expression ParsePredicate(Expression left)
     {
         var isNot = TryTake("NOT");
         if (TryTake("BETWEEN"))
         {
             var isSymmetric = !TryTake("ASYMMETRIC") && TryTake("SYMMETRIC");
-            var low = Tighter(Binding.Like);
+            var low = ParseTighterThan(Binding.Like);
             Expect("AND");
-            var high = Tighter(Binding.Like);
+            var high = ParseTighterThan(Binding.Like);
             if (isSymmetric)
             {
-                return Negated(isNot, new Binary("BETWEEN SYMMETRIC", left, new RowOf([low, high])));
+                return NegateIf(isNot, new Binary("BETWEEN SYMMETRIC", left, new RowOf([low, high])));
             }
 
-            return Negated(isNot, new Between(left, low, high));
+            return NegateIf(isNot, new Between(left, low, high));
         }
 
         if (TryTake("IN"))
         {
-            return Negated(isNot, InParentheses(() => IsQuery ? InQuery(left) : new In(left, List(Expression))));
+            return NegateIf(isNot, ParseInParentheses(() => IsQuery ? ParseInSubquery(left) : new In(left, ReadSeparated(ParseExpression))));
         }
 
         var isSimilar = TryTake("SIMILAR", "TO");
         var matchSign = isSimilar ? "~" : ParseLikeOperator();
         var sign = isNot ? "!" + matchSign : matchSign;
-        if (!isSimilar && Quantification(sign, left) is { } quantified)
+        if (!isSimilar && TryParseAnyOrAll(sign, left) is { } quantified)
         {
             return quantified;
         }
 
-        var pattern = Tighter(Binding.Like);
-        List<Expression> parts = TryTake("ESCAPE") ? [pattern, Tighter(Binding.Like)] : [pattern];
+        var pattern = ParseTighterThan(Binding.Like);
+        List<Expression> parts = TryTake("ESCAPE") ? [pattern, ParseTighterThan(Binding.Like)] : [pattern];
         if (isSimilar)
         {
             pattern = new Call("SIMILAR_TO_ESCAPE", parts);
@@ -289,33 +289,33 @@ internal partial class PgParser
         throw Wrong();
     }
 
-    private Expression Prefixed()
+    private Expression ParsePrefixExpression()
     {
         if (TryTake("NOT"))
         {
-            return new Unary("NOT", Tighter(Binding.Not));
+            return new Unary("NOT", ParseTighterThan(Binding.Not));
         }
 
         // The sign is part of a number, because the smallest integers have no positive counterpart.
         if (Current.Is("-") && Peek().Kind is TokenKind.Integer or TokenKind.Decimal && !Peek(2).Is("::"))
         {
-            return Number(Take().Text + Take().Text);
+            return CreateNumberLiteral(Take().Text + Take().Text);
         }
 
         if (Current.Is("-") || Current.Is("+"))
         {
-            return new Unary(Take().Text, Tighter(Binding.Sign));
+            return new Unary(Take().Text, ParseTighterThan(Binding.Sign));
         }
 
-        if (NextBinding() == Binding.Other)
+        if (PeekBinding() == Binding.Other)
         {
-            return new Unary(Operator(), Tighter(Binding.Other));
+            return new Unary(ParseOperator(), ParseTighterThan(Binding.Other));
         }
 
-        return Suffixed();
+        return ParsePostfixExpression();
     }
 
-    private Literal Number(string digits)
+    private Literal CreateNumberLiteral(string digits)
     {
         if (int.TryParse(digits, CultureInfo.InvariantCulture, out var integer))
         {
@@ -333,25 +333,25 @@ internal partial class PgParser
         }
         catch (Exception e) when (e is OverflowException or FormatException)
         {
-            throw Rejected(SqlError.NumericValueOutOfRange, "value overflows numeric format");
+            throw CreateError(SqlError.NumericValueOutOfRange, "value overflows numeric format");
         }
     }
 
-    private Expression Suffixed()
+    private Expression ParsePostfixExpression()
     {
-        var value = Primary();
+        var value = ParsePrimary();
         while (true)
         {
             if (TryTake("::"))
             {
-                value = CastTo(value);
+                value = ParseCastTarget(value);
             }
             else if (TryTake("["))
             {
-                var from = Current.Is(":") ? null : Expression();
+                var from = Current.Is(":") ? null : ParseExpression();
                 if (TryTake(":"))
                 {
-                    var to = Current.Is("]") ? null : Expression();
+                    var to = Current.Is("]") ? null : ParseExpression();
                     value = new Slice(value, from, to);
                 }
                 else
@@ -363,15 +363,15 @@ internal partial class PgParser
             }
             else if (!Peek().Is("*") && TryTake("."))
             {
-                value = new Field(value, Label());
+                value = new Field(value, ParseLabel());
             }
             else if (TryTake("COLLATE"))
             {
                 // Texts are always ordered by their code points.
-                var name = List(Label, ".")[^1];
+                var name = ReadSeparated(ParseLabel, ".")[^1];
                 if (name is not ("default" or "C" or "POSIX" or "ucs_basic" or "C.utf8"))
                 {
-                    throw Rejected(SqlError.UndefinedObject, $"collation \"{name}\" for encoding \"UTF8\" does not exist");
+                    throw CreateError(SqlError.UndefinedObject, $"collation \"{name}\" for encoding \"UTF8\" does not exist");
                 }
             }
             else
@@ -383,31 +383,31 @@ internal partial class PgParser
         }
     }
 
-    private Cast CastTo(Expression value)
+    private Cast ParseCastTarget(Expression value)
     {
-        var (type, modifier) = TypeWithModifier();
+        var (type, modifier) = ParseTypeWithModifier();
         return new Cast(value, type) { Modifier = modifier };
     }
 
-    private Expression Primary()
+    private Expression ParsePrimary()
     {
         switch (Current.Kind)
         {
             case TokenKind.Text:
                 return new Literal(Take().Text);
             case TokenKind.Integer or TokenKind.Decimal:
-                return Number(Take().Text);
+                return CreateNumberLiteral(Take().Text);
             case TokenKind.Parameter:
                 if (!ushort.TryParse(Take().Text, CultureInfo.InvariantCulture, out var number) || number <= 0)
                 {
-                    throw Rejected(SqlError.UndefinedParameter, $"there is no parameter ${Before.Text}");
+                    throw CreateError(SqlError.UndefinedParameter, $"there is no parameter ${Before.Text}");
                 }
 
                 return new Parameter(number);
             case TokenKind.Symbol:
-                return InParentheses(ParseSubqueryOrRow);
+                return ParseInParentheses(ParseSubqueryOrRow);
             default:
-                return Keyword() ?? TypedLiteral() ?? NameOrCall();
+                return TryParseKeywordExpression() ?? TryParseTypedLiteral() ?? ParseColumnOrCall();
         }
     }
 
@@ -415,15 +415,15 @@ internal partial class PgParser
     {
         if (IsQuery)
         {
-            return SubQuery(SubQueryKind.Value, null);
+            return ParseSubquery(SubQueryKind.Value, null);
         }
 
-        var items = List(Expression);
+        var items = ReadSeparated(ParseExpression);
         return items is [var single] ? single : new RowOf(items);
     }
 
     /// <returns>Null unless a value begins that a keyword introduces.</returns>
-    private Expression? Keyword()
+    private Expression? TryParseKeywordExpression()
     {
         var word = Current.Kind == TokenKind.Word ? Current.Text : "";
         var start = At;
@@ -436,19 +436,19 @@ internal partial class PgParser
             case "NULL":
                 return new Literal(null);
             case "CASE":
-                return CaseRest();
+                return ParseCaseBody();
             case "CAST":
-                return InParentheses(ParseCastArguments);
+                return ParseInParentheses(ParseCastArguments);
             case "ARRAY" when isCall:
-                return InParentheses(() => SubQuery(SubQueryKind.Array, null));
+                return ParseInParentheses(() => ParseSubquery(SubQueryKind.Array, null));
             case "ARRAY":
-                return ArrayItems();
+                return ParseArrayItems();
             case "EXISTS" when isCall:
-                return InParentheses(() => SubQuery(SubQueryKind.Exists, null));
+                return ParseInParentheses(() => ParseSubquery(SubQueryKind.Exists, null));
             case "ROW" when isCall:
-                return new RowOf(InParentheses(() => List(Expression)));
+                return new RowOf(ParseInParentheses(() => ReadSeparated(ParseExpression)));
             case "CURRENT_TIMESTAMP" or "LOCALTIMESTAMP" or "LOCALTIME" or "CURRENT_TIME":
-                return new Call(word, isCall ? [new Literal(InParentheses(WholeNumber))] : []);
+                return new Call(word, isCall ? [new Literal(ParseInParentheses(ParseInteger))] : []);
             case "CURRENT_DATE" or "CURRENT_USER" or "CURRENT_ROLE" or "SESSION_USER" or "USER":
             case "CURRENT_SCHEMA" when !isCall:
                 return new Call(word, []);
@@ -462,44 +462,44 @@ internal partial class PgParser
 
     private Cast ParseCastArguments()
     {
-        var value = Expression();
+        var value = ParseExpression();
         if (!TryTake("AS"))
         {
             throw Wrong();
         }
 
-        return CastTo(value);
+        return ParseCastTarget(value);
     }
 
-    private Expression ArrayItems()
+    private Expression ParseArrayItems()
     {
         Expect("[");
-        var items = Current.Is("]") ? [] : List(ParseArrayItem);
+        var items = Current.Is("]") ? [] : ReadSeparated(ParseArrayItem);
         Expect("]");
         return new ArrayOf(items);
     }
 
-    private Expression ParseArrayItem() => Current.Is("[") ? Nested(ArrayItems) : Expression();
+    private Expression ParseArrayItem() => Current.Is("[") ? ReadNested(ParseArrayItems) : ParseExpression();
 
-    private Case CaseRest()
+    private Case ParseCaseBody()
     {
-        var value = Current.Is("WHEN") ? null : Expression();
+        var value = Current.Is("WHEN") ? null : ParseExpression();
         var cases = new List<(Expression, Expression)>();
         do
         {
             Expect("WHEN");
-            var when = Expression();
+            var when = ParseExpression();
             Expect("THEN");
-            cases.Add((when, Expression()));
+            cases.Add((when, ParseExpression()));
         }
         while (Current.Is("WHEN"));
-        var otherwise = TryTake("ELSE") ? Expression() : null;
+        var otherwise = TryTake("ELSE") ? ParseExpression() : null;
         Expect("END");
         return new Case(value, cases, otherwise);
     }
 
     /// <returns>Null unless a type and a string come next, as in <c>date '2026-05-01'</c>.</returns>
-    private Cast? TypedLiteral()
+    private Cast? TryParseTypedLiteral()
     {
         var typeTokenCount = CountTypeNameTokens();
         if (!IsName || Peek(typeTokenCount).Kind != TokenKind.Text)
@@ -507,7 +507,7 @@ internal partial class PgParser
             return null;
         }
 
-        var (type, modifier) = SingleType();
+        var (type, modifier) = ParseScalarType();
         if (Current.Kind != TokenKind.Text)
         {
             throw Wrong();
@@ -520,10 +520,10 @@ internal partial class PgParser
             var last = TryTake("TO") ? ParseIntervalFieldAfter(first) : first;
             if (last == "SECOND" && Current.Is("("))
             {
-                modifier = Math.Min(InParentheses(WholeNumber), MaxFractionDigits);
+                modifier = Math.Min(ParseInParentheses(ParseInteger), MaxFractionDigits);
             }
 
-            literal = IntervalTexts.OfFields(literal, first, last);
+            literal = IntervalTexts.NormalizeQualifiedLiteral(literal, first, last);
         }
 
         // In a cast, char means char(1). Before a literal, it has no length limit.
@@ -564,7 +564,7 @@ internal partial class PgParser
         return Take().Text;
     }
 
-    private Expression NameOrCall()
+    private Expression ParseColumnOrCall()
     {
         var isFunctionName = Peek().Is("(") && PgNames.IsFunctionName(Current.Text);
         if (!IsName && !isFunctionName)
@@ -572,20 +572,20 @@ internal partial class PgParser
             throw Wrong();
         }
 
-        var names = new List<string> { Label() };
+        var names = new List<string> { ParseLabel() };
         while (!Peek().Is("*") && TryTake("."))
         {
-            names.Add(Label());
+            names.Add(ParseLabel());
         }
 
         if (Current.Is("("))
         {
             if (names is not ([_] or ["pg_catalog" or "information_schema" or "public", _]))
             {
-                throw Rejected(SqlError.InvalidSchemaName, $"schema \"{names[^2]}\" does not exist");
+                throw CreateError(SqlError.InvalidSchemaName, $"schema \"{names[^2]}\" does not exist");
             }
 
-            return CallRest(names[^1].ToUpperInvariant());
+            return ParseCallAfterName(names[^1].ToUpperInvariant());
         }
 
         // Within an expression, t.* is the whole row, like t.

@@ -10,11 +10,11 @@ internal partial class PgParser
 
     private const int MaxGroupingSets = 4096;
 
-    private static readonly string[] AfterQuery = ["UNION", "INTERSECT", "EXCEPT", "ORDER", "LIMIT", "OFFSET", "FETCH", ")", ";"];
+    private static readonly string[] TokensAfterQuery = ["UNION", "INTERSECT", "EXCEPT", "ORDER", "LIMIT", "OFFSET", "FETCH", ")", ";"];
 
     private List<SourceReference> _relations = [];
-    private int[]? _closings;
-    private int _sources;
+    private int[]? _closingParentheses;
+    private int _sourceCount;
 
     /// <summary>Whether a query comes next, and not an expression or a join that begins with a query in parentheses.</summary>
     protected bool IsQuery
@@ -24,8 +24,8 @@ internal partial class PgParser
             var at = At;
             for (; Tokens[at].Is("("); at++)
             {
-                var next = Tokens[Math.Min(ClosingOf(at) + 1, Tokens.Count - 1)];
-                if (next.Kind != TokenKind.End && !AfterQuery.Any(next.Is))
+                var next = Tokens[Math.Min(FindClosingParenthesis(at) + 1, Tokens.Count - 1)];
+                if (next.Kind != TokenKind.End && !TokensAfterQuery.Any(next.Is))
                 {
                     return false;
                 }
@@ -42,21 +42,21 @@ internal partial class PgParser
     }
 
     /// <summary>Reads a query that is a statement, or the query of a statement such as COPY.</summary>
-    protected Select Selection()
+    protected Select ParseSelectStatement()
     {
         var start = Current.Start;
         _relations = [];
-        _sources = 0;
-        var query = QueryExpression();
+        _sourceCount = 0;
+        var query = ParseQueryExpression();
         var first = query.Branches[0].First;
         if (!Current.Is("EMIT"))
         {
-            return new Select(first) { Expression = query, Relations = _relations, Text = TextFrom(start) };
+            return new Select(first) { Expression = query, Relations = _relations, Text = GetTextFrom(start) };
         }
 
         if (query is not { With: [], Branches: [{ Select: { IsDistinct: false, DistinctOn: [] } }], OrderBy: [] } || HasLimits(query))
         {
-            throw Missing("EMIT with WITH, DISTINCT, UNION, ORDER BY or OFFSET, or behind LIMIT,");
+            throw CreateUnsupportedError("EMIT with WITH, DISTINCT, UNION, ORDER BY or OFFSET, or behind LIMIT,");
         }
 
         Take();
@@ -66,26 +66,26 @@ internal partial class PgParser
         }
 
         var emits = Take().Text;
-        return new Select(first with { Emits = emits, Limit = TryTake("LIMIT") ? WholeNumber() : null })
+        return new Select(first with { Emits = emits, Limit = TryTake("LIMIT") ? ParseInteger() : null })
         {
             Relations = _relations,
-            Text = TextFrom(start),
+            Text = GetTextFrom(start),
         };
     }
 
     private static bool HasLimits(QueryExpression query) => query is not { Limit: null, Offset: null, LimitValue: null, OffsetValue: null };
 
-    private static Query AllOf(SourceReference source) =>
+    private static Query CreateSelectAll(SourceReference source) =>
         new([new SelectItem(null, null, IsAll: true, null)], source, [], null, null, [], [], null, null, null);
 
-    private static QueryExpression Whole(Query select) => new([], [new QueryBranch(SetOperator.UnionAll, select, null)], [], null, null);
+    private static QueryExpression ToQueryExpression(Query select) => new([], [new QueryBranch(SetOperator.UnionAll, select, null)], [], null, null);
 
     /// <summary>The index of the parenthesis that closes the one at an index; that of the end if there is none.</summary>
-    private int ClosingOf(int opening)
+    private int FindClosingParenthesis(int opening)
     {
-        if (_closings is null)
+        if (_closingParentheses is null)
         {
-            _closings = [.. Tokens.Select(_ => Tokens.Count - 1)];
+            _closingParentheses = [.. Tokens.Select(_ => Tokens.Count - 1)];
             var open = new Stack<int>();
             for (var at = 0; at < Tokens.Count; at++)
             {
@@ -100,31 +100,31 @@ internal partial class PgParser
                 }
                 else if (Tokens[at].Is(")") && open.TryPop(out var from))
                 {
-                    _closings[from] = at;
+                    _closingParentheses[from] = at;
                 }
             }
         }
 
-        return _closings[opening];
+        return _closingParentheses[opening];
     }
 
-    private QueryExpression QueryExpression() => Nested(() =>
+    private QueryExpression ParseQueryExpression() => ReadNested(() =>
     {
         var outerWindows = _windows;
         var isRecursive = TryTake("WITH", "RECURSIVE");
-        var with = isRecursive || TryTake("WITH") ? List(NamedQuery) : [];
-        var branches = new List<QueryBranch> { Intersection(SetOperator.UnionAll) };
+        var with = isRecursive || TryTake("WITH") ? ReadSeparated(ParseCommonTableExpression) : [];
+        var branches = new List<QueryBranch> { ParseIntersection(SetOperator.UnionAll) };
         while (Current.Is("UNION") || Current.Is("EXCEPT"))
         {
-            branches.Add(Intersection(ParseUnionOrExcept()));
+            branches.Add(ParseIntersection(ParseUnionOrExcept()));
         }
 
-        var orderBy = TryTake("ORDER", "BY") ? List(Ordering) : [];
-        var query = Limited(new QueryExpression(with, branches, orderBy, null, null) { IsRecursive = isRecursive });
+        var orderBy = TryTake("ORDER", "BY") ? ReadSeparated(ParseOrdering) : [];
+        var query = ParseLimitAndOffset(new QueryExpression(with, branches, orderBy, null, null) { IsRecursive = isRecursive });
         _windows = outerWindows;
         if (Current.Is("FOR"))
         {
-            throw Missing("locking rows with FOR");
+            throw CreateUnsupportedError("locking rows with FOR");
         }
 
         return query;
@@ -134,38 +134,38 @@ internal partial class PgParser
     {
         if (TryTake("UNION"))
         {
-            return Quantifier(SetOperator.Union, SetOperator.UnionAll);
+            return ParseSetQuantifier(SetOperator.Union, SetOperator.UnionAll);
         }
 
         Expect("EXCEPT");
-        return Quantifier(SetOperator.Except, SetOperator.ExceptAll);
+        return ParseSetQuantifier(SetOperator.Except, SetOperator.ExceptAll);
     }
 
-    private SetOperator Quantifier(SetOperator distinct, SetOperator all) => !TryTake("DISTINCT") && TryTake("ALL") ? all : distinct;
+    private SetOperator ParseSetQuantifier(SetOperator distinct, SetOperator all) => !TryTake("DISTINCT") && TryTake("ALL") ? all : distinct;
 
-    private QueryExpression Limited(QueryExpression query)
+    private QueryExpression ParseLimitAndOffset(QueryExpression query)
     {
         Expression? limit = null, offset = null;
         while (true)
         {
             if (limit is null && TryTake("LIMIT"))
             {
-                limit = TryTake("ALL") ? new Literal(null) : Expression();
+                limit = TryTake("ALL") ? new Literal(null) : ParseExpression();
             }
             else if (limit is null && (TryTake("FETCH", "FIRST") || TryTake("FETCH", "NEXT")))
             {
-                limit = Current.Is("ROW") || Current.Is("ROWS") ? new Literal(1) : Expression();
+                limit = Current.Is("ROW") || Current.Is("ROWS") ? new Literal(1) : ParseExpression();
                 Expect(Current.Is("ROW") ? "ROW" : "ROWS");
                 if (Current.Is("WITH"))
                 {
-                    throw Missing("WITH TIES");
+                    throw CreateUnsupportedError("WITH TIES");
                 }
 
                 Expect("ONLY");
             }
             else if (offset is null && TryTake("OFFSET"))
             {
-                offset = Expression();
+                offset = ParseExpression();
                 if (!TryTake("ROW"))
                 {
                     TryTake("ROWS");
@@ -190,32 +190,32 @@ internal partial class PgParser
         _ => query with { OffsetValue = offset },
     };
 
-    private (string Name, QueryExpression Query) NamedQuery()
+    private (string Name, QueryExpression Query) ParseCommonTableExpression()
     {
-        var name = Name();
-        var columns = Current.Is("(") ? InParentheses(() => List(Name)) : [];
+        var name = ParseName();
+        var columns = Current.Is("(") ? ParseInParentheses(() => ReadSeparated(ParseName)) : [];
         Expect("AS");
         if (!TryTake("MATERIALIZED"))
         {
             TryTake("NOT", "MATERIALIZED");
         }
 
-        var query = InParentheses(QueryExpression);
+        var query = ParseInParentheses(ParseQueryExpression);
         if (columns.Count > 0)
         {
-            query = Whole(AllOf(new SourceReference("", name) { Query = query, ColumnAliases = columns }));
+            query = ToQueryExpression(CreateSelectAll(new SourceReference("", name) { Query = query, ColumnAliases = columns }));
         }
 
         return (name, query);
     }
 
     /// <summary>INTERSECT binds more tightly than UNION and EXCEPT.</summary>
-    private QueryBranch Intersection(SetOperator joinedBy)
+    private QueryBranch ParseIntersection(SetOperator joinedBy)
     {
-        var branches = new List<QueryBranch> { Branch(joinedBy) };
+        var branches = new List<QueryBranch> { ParseBranch(joinedBy) };
         while (TryTake("INTERSECT"))
         {
-            branches.Add(Branch(Quantifier(SetOperator.Intersect, SetOperator.IntersectAll)));
+            branches.Add(ParseBranch(ParseSetQuantifier(SetOperator.Intersect, SetOperator.IntersectAll)));
         }
 
         if (branches.Count == 1)
@@ -226,67 +226,67 @@ internal partial class PgParser
         return new QueryBranch(joinedBy, null, new QueryExpression([], branches, [], null, null));
     }
 
-    private QueryBranch Branch(SetOperator joinedBy)
+    private QueryBranch ParseBranch(SetOperator joinedBy)
     {
         CountSource();
         if (Current.Is("("))
         {
-            return new QueryBranch(joinedBy, null, InParentheses(QueryExpression));
+            return new QueryBranch(joinedBy, null, ParseInParentheses(ParseQueryExpression));
         }
 
         if (TryTake("VALUES"))
         {
-            return new QueryBranch(joinedBy, AllOf(Rows()), null);
+            return new QueryBranch(joinedBy, CreateSelectAll(ParseValuesRows()), null);
         }
 
         if (TryTake("TABLE"))
         {
-            return new QueryBranch(joinedBy, AllOf(Named()), null);
+            return new QueryBranch(joinedBy, CreateSelectAll(ParseNamedSource()), null);
         }
 
-        return new QueryBranch(joinedBy, Query(), null);
+        return new QueryBranch(joinedBy, ParseSelectClauses(), null);
     }
 
     private void CountSource()
     {
-        if (_sources >= MaxSources)
+        if (_sourceCount >= MaxSources)
         {
             throw Wrong($"more than {MaxSources} tables and queries are in one statement");
         }
 
-        _sources++;
+        _sourceCount++;
     }
 
-    private SourceReference Rows()
+    private SourceReference ParseValuesRows()
     {
-        var rows = List<IReadOnlyList<Expression>>(() => InParentheses(() => List(Expression)));
+        var rows = ReadSeparated<IReadOnlyList<Expression>>(() => ParseInParentheses(() => ReadSeparated(ParseExpression)));
         if (!rows.TrueForAll(row => row.Count == rows[0].Count))
         {
-            throw Rejected(SqlError.SyntaxError, "the rows of VALUES differ in their number of values");
+            throw CreateError(SqlError.SyntaxError, "the rows of VALUES differ in their number of values");
         }
 
         return new SourceReference("", "*VALUES*") { Values = rows };
     }
 
-    private Query Query()
+    private Query ParseSelectClauses()
     {
         Expect("SELECT");
-        var (windowsStart, windowsEnd) = NamedWindows();
+        var (windowsStart, windowsEnd) = ParseWindowClauseAhead();
         var isDistinct = !TryTake("ALL") && TryTake("DISTINCT");
-        var distinctOn = isDistinct && TryTake("ON") ? InParentheses(() => List(Expression)) : [];
+        var distinctOn = isDistinct && TryTake("ON") ? ParseInParentheses(() => ReadSeparated(ParseExpression)) : [];
         // EXISTS (SELECT FROM …) needs no column.
         var hasNoItems = Current.Is("FROM") && Peek(-1).Is("SELECT");
         var isEmptyExists = hasNoItems && At > 2 && Peek(-3).Is("EXISTS");
-        var items = isEmptyExists ? [new SelectItem(new Literal(1), "?column?", IsAll: false, null)] : List(Item);
+        var items = isEmptyExists ? [new SelectItem(new Literal(1), "?column?", IsAll: false, null)] : ReadSeparated(ParseSelectItem);
         if (Current.Is("INTO"))
         {
-            throw Missing("SELECT INTO");
+            throw CreateUnsupportedError("SELECT INTO");
         }
 
-        var from = TryTake("FROM") ? From() : new JoinedSources(new SourceReference("", null) { IsNone = true }, []);
-        var where = TryTake("WHERE") ? Expression() : null;
+        var from = TryTake("FROM") ? ParseFromClause() : new JoinedSources(new SourceReference("", null) { IsNone = true }, []);
+        var where = TryTake("WHERE") ? ParseExpression() : null;
         var (groupBy, sets) = TryTake("GROUP", "BY") ? ParseGroupBy() : ([], null);
-        var having = TryTake("HAVING") ? Expression() : null;
+        var having = TryTake("HAVING") ? ParseExpression() : null;
         if (At == windowsStart)
         {
             // The WINDOW clause was parsed in advance.
@@ -301,7 +301,7 @@ internal partial class PgParser
         };
     }
 
-    protected SelectItem Item()
+    protected SelectItem ParseSelectItem()
     {
         var ahead = 0;
         while (Peek(ahead).Kind is TokenKind.Word or TokenKind.QuotedName && Peek(ahead + 1).Is("."))
@@ -314,14 +314,14 @@ internal partial class PgParser
             string? source = null;
             while (!TryTake("*"))
             {
-                source = Label();
+                source = ParseLabel();
                 Take();
             }
 
             return new SelectItem(null, null, IsAll: true, source);
         }
 
-        var value = Expression();
+        var value = ParseExpression();
         if (TryTake(".", "*"))
         {
             return new SelectItem(value, null, IsAll: true, null);
@@ -330,11 +330,11 @@ internal partial class PgParser
         string? alias = null;
         if (TryTake("AS") || IsAlias)
         {
-            alias = Label();
+            alias = ParseLabel();
         }
         else if (value is not ColumnReference)
         {
-            alias = PgNames.Of(value);
+            alias = PgNames.GetDefaultColumnName(value);
         }
 
         return new SelectItem(value, alias, IsAll: false, null);
@@ -344,9 +344,9 @@ internal partial class PgParser
 
     private bool IsEmitClause => Current.Is("EMIT") && (Peek().Is("CHANGES") || Peek().Is("FINAL"));
 
-    private Ordering Ordering()
+    private Ordering ParseOrdering()
     {
-        var value = Expression();
+        var value = ParseExpression();
         var isDescending = !TryTake("ASC") && TryTake("DESC");
 
         // By default, nulls sort as the largest values.
@@ -366,7 +366,7 @@ internal partial class PgParser
     private (List<Expression> GroupBy, IReadOnlyList<IReadOnlyList<int>>? Sets) ParseGroupBy()
     {
         TryTake("ALL");
-        var sets = List(GroupingElement).Aggregate(CrossGroupingSets);
+        var sets = ReadSeparated(ParseGroupingElement).Aggregate(CrossGroupingSets);
         if (sets is [{ Count: > 0 } only])
         {
             return (only, null);
@@ -382,24 +382,24 @@ internal partial class PgParser
 
     /// <summary>Several items of GROUP BY stand for the cross product of their grouping sets.</summary>
     private List<List<Expression>> CrossGroupingSets(List<List<Expression>> left, List<List<Expression>> right) =>
-        Bounded(left.SelectMany(leftSet => right.Select(rightSet => leftSet.Concat(rightSet).ToList())));
+        CollectGroupingSets(left.SelectMany(leftSet => right.Select(rightSet => leftSet.Concat(rightSet).ToList())));
 
     /// <summary>The sets of expressions that one item of GROUP BY stands for.</summary>
-    private List<List<Expression>> GroupingElement()
+    private List<List<Expression>> ParseGroupingElement()
     {
         if (TryTake("GROUPING", "SETS"))
         {
-            return Bounded(InParentheses(() => List(() => Nested(GroupingElement))).SelectMany(sets => sets));
+            return CollectGroupingSets(ParseInParentheses(() => ReadSeparated(() => ReadNested(ParseGroupingElement))).SelectMany(sets => sets));
         }
 
         var isRollupOrCube = Current.Is("ROLLUP") || Current.Is("CUBE");
         if (!isRollupOrCube || !Peek().Is("("))
         {
-            return [TryTake("(", ")") ? [] : Group()];
+            return [TryTake("(", ")") ? [] : ParseGroupingExpressions()];
         }
 
         var isRollup = Take().Is("ROLLUP");
-        var groups = InParentheses(() => List(Group));
+        var groups = ParseInParentheses(() => ReadSeparated(ParseGroupingExpressions));
         return isRollup ? ExpandRollup(groups) : ExpandCube(groups);
     }
 
@@ -407,7 +407,7 @@ internal partial class PgParser
     private List<List<Expression>> ExpandRollup(List<List<Expression>> groups)
     {
         var prefixes = Enumerable.Range(0, groups.Count + 1).Select(groups.SkipLast);
-        return Bounded(prefixes.Select(prefix => prefix.SelectMany(group => group).ToList()));
+        return CollectGroupingSets(prefixes.Select(prefix => prefix.SelectMany(group => group).ToList()));
     }
 
     /// <summary>Every subset of the groups.</summary>
@@ -416,15 +416,15 @@ internal partial class PgParser
         List<List<Expression>> sets = [[]];
         foreach (var group in groups)
         {
-            sets = Bounded(sets.SelectMany(set => new[] { [.. set, .. group], set }));
+            sets = CollectGroupingSets(sets.SelectMany(set => new[] { [.. set, .. group], set }));
         }
 
         return sets;
     }
 
-    private List<Expression> Group() => Expression() switch { RowOf row => [.. row.Items], var value => [value] };
+    private List<Expression> ParseGroupingExpressions() => ParseExpression() switch { RowOf row => [.. row.Items], var value => [value] };
 
-    private List<List<Expression>> Bounded(IEnumerable<List<Expression>> sets)
+    private List<List<Expression>> CollectGroupingSets(IEnumerable<List<Expression>> sets)
     {
         var all = sets.Take(MaxGroupingSets + 1).ToList();
         if (all.Count > MaxGroupingSets)
@@ -435,22 +435,22 @@ internal partial class PgParser
         return all;
     }
 
-    private JoinedSources From()
+    private JoinedSources ParseFromClause()
     {
-        var first = Joins();
+        var first = ParseJoins();
         var joins = first.Joins.ToList();
         while (TryTake(","))
         {
             // A comma binds less tightly than JOIN. That matters only for RIGHT, FULL, NATURAL and USING joins.
-            var next = Joins();
+            var next = ParseJoins();
             var needsNesting = next.Joins.Any(join => join.Kind is "RIGHT" or "OUTER" || join.IsNatural || join.Using.Count > 0);
             if (needsNesting)
             {
-                joins.Add(JoinOf("CROSS", new SourceReference("", null) { Joined = next }) with { IsComma = true });
+                joins.Add(CreateJoin("CROSS", new SourceReference("", null) { Joined = next }) with { IsComma = true });
             }
             else
             {
-                joins.Add(JoinOf("CROSS", next.From) with { IsComma = true });
+                joins.Add(CreateJoin("CROSS", next.From) with { IsComma = true });
                 joins.AddRange(next.Joins);
             }
         }
@@ -458,16 +458,16 @@ internal partial class PgParser
         return first with { Joins = joins };
     }
 
-    private static JoinClause JoinOf(string kind, SourceReference source) => new(kind, source, null, null, null, new Literal(true));
+    private static JoinClause CreateJoin(string kind, SourceReference source) => new(kind, source, null, null, null, new Literal(true));
 
-    private JoinedSources Joins()
+    private JoinedSources ParseJoins()
     {
-        var from = Source();
+        var from = ParseSource();
         var joins = new List<JoinClause>();
         while (true)
         {
             var isNatural = TryTake("NATURAL");
-            if (JoinKind() is not { } kind)
+            if (TryParseJoinKind() is not { } kind)
             {
                 if (isNatural)
                 {
@@ -479,21 +479,21 @@ internal partial class PgParser
 
             if (isNatural || kind == "CROSS")
             {
-                joins.Add(JoinOf(kind, Source()) with { IsNatural = isNatural });
+                joins.Add(CreateJoin(kind, ParseSource()) with { IsNatural = isNatural });
                 continue;
             }
 
             // Further joins before the ON belong to the right side.
-            var right = Nested(Joins);
+            var right = ReadNested(ParseJoins);
             var rightSource = right.Joins.Count == 0 ? right.From : new SourceReference("", null) { Joined = right };
-            var join = JoinOf(kind, rightSource);
+            var join = CreateJoin(kind, rightSource);
             if (TryTake("ON"))
             {
-                joins.Add(join with { On = Expression() });
+                joins.Add(join with { On = ParseExpression() });
             }
             else if (TryTake("USING"))
             {
-                joins.Add(join with { Using = InParentheses(() => List(Name)) });
+                joins.Add(join with { Using = ParseInParentheses(() => ReadSeparated(ParseName)) });
             }
             else
             {
@@ -511,7 +511,7 @@ internal partial class PgParser
     }
 
     /// <returns>Null where no join follows.</returns>
-    private string? JoinKind()
+    private string? TryParseJoinKind()
     {
         if (Current is not { Kind: TokenKind.Word, Text: "INNER" or "CROSS" or "LEFT" or "RIGHT" or "FULL" })
         {
@@ -528,7 +528,7 @@ internal partial class PgParser
         return kind == "FULL" ? "OUTER" : kind;
     }
 
-    private SourceReference Source()
+    private SourceReference ParseSource()
     {
         CountSource();
         var isLateral = TryTake("LATERAL");
@@ -537,35 +537,35 @@ internal partial class PgParser
         {
             if (IsQuery)
             {
-                source = CreateSubquerySource(QueryExpression());
+                source = CreateSubquerySource(ParseQueryExpression());
             }
             else
             {
-                source = new SourceReference("", null) { Joined = Nested(Joins) };
+                source = new SourceReference("", null) { Joined = ReadNested(ParseJoins) };
             }
 
             Expect(")");
         }
         else if (IsAtFunctionCall())
         {
-            var call = Primary() as Call ?? throw Wrong();
+            var call = ParsePrimary() as Call ?? throw Wrong();
             source = WindowTables.Find(call, _relations)
                 ?? new SourceReference(call.Name.ToLowerInvariant(), null) { Function = call, WithOrdinality = TryTake("WITH", "ORDINALITY") };
         }
         else
         {
             TryTake("ONLY");
-            source = Named();
+            source = ParseNamedSource();
         }
 
         if (TryTake("AS") || IsAlias)
         {
-            source = source with { Alias = Name(), ColumnAliases = Current.Is("(") ? InParentheses(() => List(Name)) : [] };
+            source = source with { Alias = ParseName(), ColumnAliases = Current.Is("(") ? ParseInParentheses(() => ReadSeparated(ParseName)) : [] };
         }
 
         if (Current.Is("TABLESAMPLE"))
         {
-            throw Missing("TABLESAMPLE");
+            throw CreateUnsupportedError("TABLESAMPLE");
         }
 
         return source with { IsLateral = isLateral };
@@ -587,12 +587,12 @@ internal partial class PgParser
     }
 
     /// <summary>Reads a name with its schema. A database before the schema is ignored, because there is only one.</summary>
-    private SourceReference Named()
+    private SourceReference ParseNamedSource()
     {
-        var source = new SourceReference(Name(), null);
+        var source = new SourceReference(ParseName(), null);
         for (var dots = 0; dots < 2 && TryTake("."); dots++)
         {
-            source = new SourceReference(Label(), null) { Schema = source.Name };
+            source = new SourceReference(ParseLabel(), null) { Schema = source.Name };
         }
 
         _relations.Add(source);

@@ -51,7 +51,7 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
     public static Select ParseSelect(string text)
     {
         var parser = new PgParser(text);
-        var select = parser.Selection();
+        var select = parser.ParseSelectStatement();
         parser.ExpectEnd();
         return select;
     }
@@ -61,7 +61,7 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
     public static (SqlType Type, int? Modifier) ParseType(string text)
     {
         var parser = new PgParser(text);
-        var type = parser.TypeWithModifier();
+        var type = parser.ParseTypeWithModifier();
         parser.ExpectEnd();
         return type;
     }
@@ -72,22 +72,22 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
     protected override SqlException Wrong(string problem)
     {
         var isLimitExceeded = problem.StartsWith("more than", StringComparison.Ordinal);
-        return isLimitExceeded ? Rejected(SqlError.StatementTooComplex, problem) : Wrong();
+        return isLimitExceeded ? CreateError(SqlError.StatementTooComplex, problem) : Wrong();
     }
 
     protected SqlException Wrong()
     {
         if (Current.Kind == TokenKind.End)
         {
-            return Rejected(SqlError.SyntaxError, "syntax error at end of input");
+            return CreateError(SqlError.SyntaxError, "syntax error at end of input");
         }
 
-        return Rejected(SqlError.SyntaxError, $"syntax error at or near \"{Text[Current.Start..Current.End]}\"");
+        return CreateError(SqlError.SyntaxError, $"syntax error at or near \"{Text[Current.Start..Current.End]}\"");
     }
 
-    protected SqlException Rejected(string state, string message) => new(message) { State = state, Position = Current.Start + 1 };
+    protected SqlException CreateError(string state, string message) => new(message) { State = state, Position = Current.Start + 1 };
 
-    protected SqlException Missing(string what) => Rejected(SqlError.FeatureNotSupported, $"{what} is not supported");
+    protected SqlException CreateUnsupportedError(string what) => CreateError(SqlError.FeatureNotSupported, $"{what} is not supported");
 
     protected void ExpectEnd()
     {
@@ -102,27 +102,27 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
         }
     }
 
-    protected string Name()
+    protected string ParseName()
     {
         if (!IsName)
         {
             throw Wrong();
         }
 
-        return Label();
+        return ParseLabel();
     }
 
     /// <summary>Reads a name in a place where keywords are names too, such as after AS or a dot.</summary>
-    protected string Label() => Current.Kind switch
+    protected string ParseLabel() => Current.Kind switch
     {
         TokenKind.QuotedName => Take().Text,
         TokenKind.Word => Text[Current.Start..Take().End].ToLowerInvariant(),
         _ => throw Wrong(),
     };
 
-    protected SqlType Type() => TypeWithModifier().Type;
+    protected SqlType ParseTypeName() => ParseTypeWithModifier().Type;
 
-    private T InParentheses<T>(Func<T> read)
+    private T ParseInParentheses<T>(Func<T> read)
     {
         Expect("(");
         var result = read();
@@ -130,7 +130,7 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
         return result;
     }
 
-    private int WholeNumber()
+    private int ParseInteger()
     {
         if (Current.Kind != TokenKind.Integer || !int.TryParse(Current.Text, CultureInfo.InvariantCulture, out var number))
         {
@@ -141,9 +141,9 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
         return number;
     }
 
-    private (SqlType Type, int? Modifier) TypeWithModifier()
+    private (SqlType Type, int? Modifier) ParseTypeWithModifier()
     {
-        var (type, modifier) = SingleType();
+        var (type, modifier) = ParseScalarType();
         var isArray = TryTake("ARRAY");
         // As in PostgreSQL, the number and sizes of dimensions mean nothing.
         while (TryTake("["))
@@ -160,14 +160,14 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
         return (isArray ? new ArrayType(type) : type, modifier);
     }
 
-    private (SqlType Type, int? Modifier) SingleType()
+    private (SqlType Type, int? Modifier) ParseScalarType()
     {
         if (Peek().Is("."))
         {
-            var schema = Label();
+            var schema = ParseLabel();
             if (schema is not ("pg_catalog" or "information_schema"))
             {
-                throw Rejected(SqlError.UndefinedObject, $"schema \"{schema}\" has no types");
+                throw CreateError(SqlError.UndefinedObject, $"schema \"{schema}\" has no types");
             }
 
             Take();
@@ -175,13 +175,13 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
 
         var start = Current.Start;
         var mayBeKeyword = Current.Kind == TokenKind.Word && (At == 0 || !Before.Is("."));
-        var name = Label() switch
+        var name = ParseLabel() switch
         {
             "double" when mayBeKeyword && TryTake("PRECISION") => "float8",
             "character" or "char" when mayBeKeyword => TryTake("VARYING") ? "varchar" : "character",
             var label => label,
         };
-        var sizes = Current.Is("(") ? InParentheses(() => List(WholeNumber)) : [];
+        var sizes = Current.Is("(") ? ParseInParentheses(() => ReadSeparated(ParseInteger)) : [];
         if (name is "timestamp" or "time" && !TryTake("WITHOUT", "TIME", "ZONE") && TryTake("WITH", "TIME", "ZONE"))
         {
             name += "tz";
@@ -223,7 +223,7 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
             [>= 1 and <= DoubleMantissaBits] when name == "float" => (type, null),
             [>= 1 and <= MaxCharacterLength] when hasLength => (type, sizes[0]),
             [var digits] when hasFractionalSeconds => (type, Math.Min(digits, MaxFractionDigits)),
-            _ => throw Rejected(SqlError.InvalidParameterValue, $"invalid type modifier for type {PgTypes.Display(type)}"),
+            _ => throw CreateError(SqlError.InvalidParameterValue, $"invalid type modifier for type {PgTypes.Display(type)}"),
         };
     }
 }

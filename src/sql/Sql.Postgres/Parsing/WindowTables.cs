@@ -6,7 +6,7 @@ namespace Milena.Sql.Postgres.Parsing;
 /// <summary><c>tumble(source, time, size)</c> and <c>hop(source, time, slide, size)</c> in FROM, as the subqueries that they stand for.</summary>
 internal static class WindowTables
 {
-    private const string Start = "window_start";
+    private const string StartColumn = "window_start";
 
     /// <param name="relations">Gets the source that the call reads.</param>
     /// <returns>Null for the call of another function.</returns>
@@ -36,9 +36,9 @@ internal static class WindowTables
         var slide = new Cast(call.Arguments[2], PgTypes.Interval);
         var size = new Cast(call.Arguments[^1], PgTypes.Interval);
         var start = isHop ? CreateHopStarts(time, slide, size) : AlignToSlide(time, slide);
-        var end = new Binary("+", new ColumnReference(null, Start), size);
-        var sourceWithStart = With(source, start, Start);
-        return With(sourceWithStart, end, "window_end");
+        var end = new Binary("+", new ColumnReference(null, StartColumn), size);
+        var sourceWithStart = WithComputedColumn(source, start, StartColumn);
+        return WithComputedColumn(sourceWithStart, end, "window_end");
     }
 
     /// <summary>The starts of all hopping windows that contain a time.</summary>
@@ -51,7 +51,7 @@ internal static class WindowTables
     private static Call AlignToSlide(Expression time, Expression slide) =>
         new("DATE_BIN", [slide, time, new Literal("1970-01-01 00:00:00+00")]);
 
-    private static SourceReference With(SourceReference source, Expression value, string column)
+    private static SourceReference WithComputedColumn(SourceReference source, Expression value, string column)
     {
         var select = QueryPlanner.Everything with
         {

@@ -11,17 +11,17 @@ namespace Milena.Sql.Postgres.PullQueries;
 internal static class ComputedRows
 {
     /// <param name="resolve">Resolves subqueries and references to other sources.</param>
-    public static Relation Of(SourceReference reference, Func<Expression, Expression> resolve, PgCompiler compiler, Run run)
+    public static Relation CreateRelation(SourceReference reference, Func<Expression, Expression> resolve, PgCompiler compiler, Run run)
     {
         if (reference.Function is { } call)
         {
-            return OfFunction(reference, (Call)resolve(call), compiler, run);
+            return CreateFromFunction(reference, (Call)resolve(call), compiler, run);
         }
 
         if (reference.Values is { } values)
         {
             var rows = values.Select(row => row.Select(resolve).Select(compiler.Compile).ToList());
-            return OfValues([.. rows], compiler);
+            return CreateFromValues([.. rows], compiler);
         }
 
         return Relation.Of([], () => new object?[][] { [] }.ToAsyncEnumerable());
@@ -32,19 +32,19 @@ internal static class ComputedRows
     public static Relation Expand(Relation rows, List<Expression> values, PgContext context, FunctionCatalog functions, Run run)
     {
         var calls = new List<Call>();
-        Names.Extract(values, rows.Scope, call => PgFunctions.All.IsTable(call.Name), calls, "$T");
+        Names.ExtractCalls(values, rows.Scope, call => PgFunctions.All.IsTable(call.Name), calls, "$T");
         if (calls.Count == 0)
         {
             return rows;
         }
 
-        var sets = calls.ConvertAll(new PgCompiler(rows.Scope, context, functions).Table);
+        var sets = calls.ConvertAll(new PgCompiler(rows.Scope, context, functions).CompileTableFunction);
         return rows.Map(
             [.. rows.Scope.Columns, .. sets.Select((set, index) => new ScopeColumn(null, $"$T{index}", set.Type!))],
-            read => read.SelectMany(row => SideBySide(sets, row, run).Select(items => (object?[])[.. row, .. items])));
+            read => read.SelectMany(row => ZipSets(sets, row, run).Select(items => (object?[])[.. row, .. items])));
     }
 
-    private static Relation OfValues(List<List<Compiled>> rows, PgCompiler compiler)
+    private static Relation CreateFromValues(List<List<Compiled>> rows, PgCompiler compiler)
     {
         var columns = rows[0].Select((_, index) => compiler.Unify([.. rows.Select(row => row[index])], "VALUES")).ToArray();
         return Relation.Of(
@@ -53,7 +53,7 @@ internal static class ComputedRows
     }
 
     /// <summary>The fields of a struct become columns. A function that returns no set gives one row.</summary>
-    private static Relation OfFunction(SourceReference reference, Call call, PgCompiler compiler, Run run)
+    private static Relation CreateFromFunction(SourceReference reference, Call call, PgCompiler compiler, Run run)
     {
         var sets = CompileSets(call, compiler);
         var columns = new List<ScopeColumn>();
@@ -81,7 +81,7 @@ internal static class ComputedRows
         {
             var ordinal = 0L;
             var hasFields = sets.Exists(set => set.Type is StructType);
-            foreach (var items in SideBySide(sets, [], run))
+            foreach (var items in ZipSets(sets, [], run))
             {
                 var row = items;
                 if (hasFields)
@@ -99,12 +99,12 @@ internal static class ComputedRows
     {
         if (call is { Name: "UNNEST", Arguments.Count: > 1 })
         {
-            return [.. call.Arguments.Select(array => compiler.Table(call with { Arguments = [array] }))];
+            return [.. call.Arguments.Select(array => compiler.CompileTableFunction(call with { Arguments = [array] }))];
         }
 
         if (PgFunctions.All.IsTable(call.Name))
         {
-            return [compiler.Table(call)];
+            return [compiler.CompileTableFunction(call)];
         }
 
         var scalar = compiler.Compile(call);
@@ -122,7 +122,7 @@ internal static class ComputedRows
     }
 
     /// <summary>The first items of all sets, then the second ones, and so on. A set that has ended gives nulls.</summary>
-    private static IEnumerable<object?[]> SideBySide(List<Compiled> sets, object?[] row, Run run)
+    private static IEnumerable<object?[]> ZipSets(List<Compiled> sets, object?[] row, Run run)
     {
         var readers = sets.ConvertAll(set => ((IEnumerable<object?>?)set.Evaluate(row) ?? []).GetEnumerator());
         try

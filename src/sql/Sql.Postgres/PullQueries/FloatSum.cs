@@ -33,7 +33,7 @@ internal sealed class FloatSum(bool isSingle, bool isAverage) : Accumulator
 
     private void Add(double value, long count)
     {
-        _sum = isSingle ? (float)_sum + (float)value : PgArithmetic.Checked(_sum + value, _sum, value);
+        _sum = isSingle ? (float)_sum + (float)value : PgArithmetic.CheckOverflow(_sum + value, _sum, value);
         _count += count;
     }
 }

@@ -73,7 +73,7 @@ internal sealed class ExactVariance(bool isSample, bool isRoot) : Accumulator
 {
     private long _count;
     private object _sum = 0m;
-    private object _squares = 0m;
+    private object _sumOfSquares = 0m;
 
     public override bool IsAssociative => true;
 
@@ -88,7 +88,7 @@ internal sealed class ExactVariance(bool isSample, bool isRoot) : Accumulator
     public override void Merge(Accumulator later)
     {
         var other = (ExactVariance)later;
-        Add(other._count, other._sum, other._squares);
+        Add(other._count, other._sum, other._sumOfSquares);
     }
 
     public override object? Result()
@@ -99,7 +99,7 @@ internal sealed class ExactVariance(bool isSample, bool isRoot) : Accumulator
             return null;
         }
 
-        var numerator = PgNumbers.Subtract(PgNumbers.Multiply(_count, _squares), PgNumbers.Multiply(_sum, _sum));
+        var numerator = PgNumbers.Subtract(PgNumbers.Multiply(_count, _sumOfSquares), PgNumbers.Multiply(_sum, _sum));
         if (Decimals.Compare(numerator, 0m) <= 0)
         {
             return 0m;
@@ -112,8 +112,8 @@ internal sealed class ExactVariance(bool isSample, bool isRoot) : Accumulator
         }
 
         // Compute one extra digit, and round by it.
-        var (unscaled, scale) = Decimals.PartsOf(variance);
-        var root = PgPowers.IntegerSqrt(unscaled * Decimals.Power(scale + 2));
+        var (unscaled, scale) = Decimals.Decompose(variance);
+        var root = PgPowers.IntegerSqrt(unscaled * Decimals.PowerOfTen(scale + 2));
         return Decimals.Of((root + 5) / 10, scale);
     }
 
@@ -121,7 +121,7 @@ internal sealed class ExactVariance(bool isSample, bool isRoot) : Accumulator
     {
         // An overflow in either addition leaves the state unchanged.
         var newSum = PgNumbers.Add(_sum, sum);
-        _squares = PgNumbers.Add(_squares, squares);
+        _sumOfSquares = PgNumbers.Add(_sumOfSquares, squares);
         _sum = newSum;
         _count += count;
     }

@@ -28,7 +28,7 @@ internal sealed class MovingAggregate(Aggregation function, List<object?[]> rows
     private object? _result;
 
     /// <param name="end">Exclusive.</param>
-    public object? Of(int start, int end)
+    public object? EvaluateFrame(int start, int end)
     {
         if (start == _start && end == _end)
         {
@@ -37,12 +37,12 @@ internal sealed class MovingAggregate(Aggregation function, List<object?[]> rows
 
         if (start < _start || start > _middle || end < _end)
         {
-            Restart(start, end);
+            RebuildFrame(start, end);
         }
 
         for (var index = _end; index < end; index++)
         {
-            Add(_back, index);
+            AddRow(_back, index);
         }
 
         _start = start;
@@ -59,7 +59,7 @@ internal sealed class MovingAggregate(Aggregation function, List<object?[]> rows
         return _result;
     }
 
-    private void Restart(int start, int end)
+    private void RebuildFrame(int start, int end)
     {
         // The first frame gets no front and no cache, because most frames never move their start.
         var hasMoved = _start >= 0;
@@ -78,7 +78,7 @@ internal sealed class MovingAggregate(Aggregation function, List<object?[]> rows
         {
             stateMemory.Grow(Sizes.State + Sizes.Entry);
             var suffix = function.Begin();
-            Add(suffix, index);
+            AddRow(suffix, index);
             if (_front.Count > 0)
             {
                 suffix.Merge(_front[^1]);
@@ -88,7 +88,7 @@ internal sealed class MovingAggregate(Aggregation function, List<object?[]> rows
         }
     }
 
-    private void Add(Accumulator state, int index)
+    private void AddRow(Accumulator state, int index)
     {
         run.Cancellation.ThrowIfCancellationRequested();
         if (_arguments is null)
@@ -100,7 +100,7 @@ internal sealed class MovingAggregate(Aggregation function, List<object?[]> rows
         var arguments = _arguments[index];
         if (arguments is null)
         {
-            arguments = function.ArgumentsOf(rows[index]) ?? FilteredOut;
+            arguments = function.EvaluateArguments(rows[index]) ?? FilteredOut;
             argumentMemory.Grow(Sizes.Of(arguments));
             _arguments[index] = arguments;
         }

@@ -12,10 +12,10 @@ internal static class WindowEvaluator
     /// <summary>Adds a column for each window function.</summary>
     /// <param name="values">The expressions of the select list. Each such call in them is replaced by its column.</param>
     /// <exception cref="SqlException">A call is invalid.</exception>
-    public static Relation Add(Relation rows, List<Expression> values, PgContext context, FunctionCatalog functions, Run run)
+    public static Relation AddWindowColumns(Relation rows, List<Expression> values, PgContext context, FunctionCatalog functions, Run run)
     {
         var calls = new List<Call>();
-        Names.Extract(values, rows.Scope, call => call.Over is not null, calls, "$W");
+        Names.ExtractCalls(values, rows.Scope, call => call.Over is not null, calls, "$W");
         if (calls.Count == 0)
         {
             return rows;
@@ -24,11 +24,11 @@ internal static class WindowEvaluator
         Results.RejectGroupCalls(calls.SelectMany(call => call.Parts), "window functions and their definitions", functions);
         var compiler = functions.CreateCompiler(rows.Scope);
         var width = rows.Scope.Columns.Count;
-        var windowFunctions = calls.ConvertAll(call => WindowFunctions.Of(call, rows.Scope, context, functions, run));
+        var windowFunctions = calls.ConvertAll(call => WindowFunctions.Compile(call, rows.Scope, context, functions, run));
 
         // Calls whose windows differ only in their frames share one sort.
         var orders = Enumerable.Range(0, calls.Count)
-            .GroupBy(index => rows.Scope.TextOf(new Call("", []) { Over = calls[index].Over! with { Frame = null } }))
+            .GroupBy(index => rows.Scope.GetCanonicalText(new Call("", []) { Over = calls[index].Over! with { Frame = null } }))
             .Select(callIndexes => new Order(
                 calls[callIndexes.First()].Over!, compiler, functions.Dialect, [.. callIndexes.Select(index => (width + index, windowFunctions[index]))]))
             .ToList();
@@ -40,10 +40,10 @@ internal static class WindowEvaluator
             using var memory = run.Hold();
             var emptyResults = new object?[calls.Count];
             var widenedRows = rows.Map(read => read.Select(row => (object?[])[.. row, .. emptyResults]));
-            var allRows = await Parts.ListAsync(widenedRows, memory, run);
+            var allRows = await Parts.LoadAllRowsAsync(widenedRows, memory, run);
             foreach (var order in orders)
             {
-                allRows = order.Compute(allRows, memory, run);
+                allRows = order.SortAndEvaluate(allRows, memory, run);
             }
 
             foreach (var row in allRows)
@@ -57,8 +57,8 @@ internal static class WindowEvaluator
     private sealed class Order
     {
         private readonly Compiled[] _keys;
-        private readonly RowOrder _partitions;
-        private readonly RowOrder _all;
+        private readonly RowOrder _partitionOrder;
+        private readonly RowOrder _fullOrder;
         private readonly (int Column, WindowFunction Function)[] _functions;
 
         public Order(Over over, IExpressionCompiler compiler, IDialect dialect, (int Column, WindowFunction Function)[] functions)
@@ -67,32 +67,32 @@ internal static class WindowEvaluator
             var sorts = orderings.Select((ordering, index) => new SortColumn(index, ordering.IsDescending, ordering.NullsFirst == true)).ToList();
             _keys = [.. orderings.Select(ordering => compiler.Compile(ordering.Value))];
             _functions = functions;
-            _partitions = new RowOrder(sorts.Take(over.PartitionBy.Count), PgOrder.Compare);
-            _all = new RowOrder(sorts, PgOrder.Compare);
-            Array.ForEach(_keys, key => RowSorter.Check(key.Type ?? SqlType.String, dialect));
+            _partitionOrder = new RowOrder(sorts.Take(over.PartitionBy.Count), PgOrder.Compare);
+            _fullOrder = new RowOrder(sorts, PgOrder.Compare);
+            Array.ForEach(_keys, key => RowSorter.CheckIsSortable(key.Type ?? SqlType.String, dialect));
         }
 
         /// <summary>Writes the results into the rows.</summary>
         /// <returns>The rows in this order.</returns>
-        public List<object?[]> Compute(List<object?[]> rows, Run.Holding resultMemory, Run run)
+        public List<object?[]> SortAndEvaluate(List<object?[]> rows, Run.Holding resultMemory, Run run)
         {
             using var keyMemory = run.Hold();
             var keys = rows.ConvertAll(row =>
             {
-                var key = Parts.ValuesOf(_keys, row);
+                var key = Parts.EvaluateAll(_keys, row);
                 keyMemory.Grow(Sizes.Of(key) + Sizes.Entry);
                 return key;
             });
-            var order = Enumerable.Range(0, rows.Count).OrderBy(index => keys[index], _all).ToArray();
+            var order = Enumerable.Range(0, rows.Count).OrderBy(index => keys[index], _fullOrder).ToArray();
             List<object?[]> sorted = [.. order.Select(index => rows[index])];
             var start = 0;
             while (start < order.Length)
             {
                 List<int> groupStarts = [0];
                 var end = start + 1;
-                while (end < order.Length && _partitions.Compare(keys[order[start]], keys[order[end]]) == 0)
+                while (end < order.Length && _partitionOrder.Compare(keys[order[start]], keys[order[end]]) == 0)
                 {
-                    if (_all.Compare(keys[order[end - 1]], keys[order[end]]) != 0)
+                    if (_fullOrder.Compare(keys[order[end - 1]], keys[order[end]]) != 0)
                     {
                         groupStarts.Add(end - start);
                     }
@@ -139,12 +139,12 @@ internal sealed class WindowPartition(List<object?[]> rows, int[] groupStarts)
 
     public int Count => rows.Count;
 
-    public int GroupOf(int index)
+    public int GetPeerGroup(int index)
     {
         var found = Array.BinarySearch(groupStarts, index);
         return found >= 0 ? found : ~found - 1;
     }
 
     /// <summary>The index of a group's first row. Groups that do not exist begin at the nearest end.</summary>
-    public int StartOf(Int128 group) => groupStarts[(int)Int128.Clamp(group, 0, groupStarts.Length - 1)];
+    public int GetGroupStart(Int128 group) => groupStarts[(int)Int128.Clamp(group, 0, groupStarts.Length - 1)];
 }

@@ -10,7 +10,7 @@ internal sealed class WindowFrame
 {
     private const string InvalidOffset = "22013";
 
-    private static readonly Frame Usual =
+    private static readonly Frame DefaultFrame =
         new(FrameUnit.Range, new FrameBound(BoundKind.UnboundedPreceding, null), new FrameBound(BoundKind.CurrentRow, null));
 
     private readonly Func<WindowPartition, int, int> _start;
@@ -19,25 +19,25 @@ internal sealed class WindowFrame
     /// <exception cref="SqlException">An offset does not fit the frame or its ORDER BY.</exception>
     public WindowFrame(Over over, PgCompiler compiler)
     {
-        var frame = over.Frame ?? Usual;
+        var frame = over.Frame ?? DefaultFrame;
         if (frame.Unit == FrameUnit.Groups && over.OrderBy.Count == 0)
         {
             throw SqlError.Of(SqlError.WindowingError, "a GROUPS frame counts rows that sort alike; add ORDER BY to the window");
         }
 
-        _start = Bound(over, frame.Unit, frame.Start, endShift: 0, compiler);
-        _end = Bound(over, frame.Unit, frame.End, endShift: 1, compiler);
+        _start = CompileBound(over, frame.Unit, frame.Start, endShift: 0, compiler);
+        _end = CompileBound(over, frame.Unit, frame.End, endShift: 1, compiler);
     }
 
     /// <returns>The index of the first row, and that after the last. They are equal for an empty frame.</returns>
-    public (int Start, int End) Of(WindowPartition partition, int index)
+    public (int Start, int End) GetBounds(WindowPartition partition, int index)
     {
         var start = _start(partition, index);
         return (start, Math.Max(start, _end(partition, index)));
     }
 
     /// <param name="endShift">1 for the end of a frame, which is exclusive; 0 for its start.</param>
-    private static Func<WindowPartition, int, int> Bound(Over over, FrameUnit unit, FrameBound bound, int endShift, PgCompiler compiler)
+    private static Func<WindowPartition, int, int> CompileBound(Over over, FrameUnit unit, FrameBound bound, int endShift, PgCompiler compiler)
     {
         if (bound.Kind == BoundKind.UnboundedPreceding)
         {
@@ -49,7 +49,7 @@ internal sealed class WindowFrame
             return (partition, _) => partition.Count;
         }
 
-        if (bound.Offset is not null && Names.ColumnsOf(bound.Offset).Count > 0)
+        if (bound.Offset is not null && Names.GetColumnReferences(bound.Offset).Count > 0)
         {
             throw SqlError.Of(SqlError.InvalidColumnReference,
                 $"the offset of a {unit.ToString().ToUpperInvariant()} frame is the same for all rows, so it cannot name a column");
@@ -58,22 +58,22 @@ internal sealed class WindowFrame
         var offset = compiler.Compile(bound.Offset ?? new Literal(0));
         if (unit == FrameUnit.Range && bound.Offset is not null)
         {
-            return ByValue(over, bound, offset, endShift, compiler);
+            return CompileRangeBound(over, bound, offset, endShift, compiler);
         }
 
         var count = compiler.Assign(offset, SqlType.Bigint);
         var sign = bound.Kind == BoundKind.Preceding ? -1 : 1;
-        Int128 GetDistance() => ((Int128)(long)Checked(count.Evaluate([])) * sign) + endShift;
+        Int128 GetDistance() => ((Int128)(long)CheckOffset(count.Evaluate([])) * sign) + endShift;
         if (unit == FrameUnit.Rows)
         {
             return (partition, index) => (int)Int128.Clamp(index + GetDistance(), 0, partition.Count);
         }
 
-        return (partition, index) => partition.StartOf(partition.GroupOf(index) + GetDistance());
+        return (partition, index) => partition.GetGroupStart(partition.GetPeerGroup(index) + GetDistance());
     }
 
     /// <summary>A bound of RANGE with an offset. The frame of a row whose value is null has its peers.</summary>
-    private static Func<WindowPartition, int, int> ByValue(Over over, FrameBound bound, Compiled offset, int endShift, PgCompiler compiler)
+    private static Func<WindowPartition, int, int> CompileRangeBound(Over over, FrameBound bound, Compiled offset, int endShift, PgCompiler compiler)
     {
         if (over.OrderBy is not [var ordering])
         {
@@ -84,19 +84,19 @@ internal sealed class WindowFrame
         if (PgTypes.IsInteger(key.Type ?? SqlType.String))
         {
             // Integers are converted to numeric, so that they cannot overflow.
-            key = compiler.Cast(key, PgTypes.Numeric);
+            key = compiler.CastTo(key, PgTypes.Numeric);
         }
 
         offset = compiler.Assign(offset, GetOffsetType(key.Type ?? SqlType.String));
         var isTowardSmallerKeys = (bound.Kind == BoundKind.Preceding) != ordering.IsDescending;
         var sign = isTowardSmallerKeys ? "-" : "+";
-        var unified = compiler.Unify([key, compiler.Operator(sign, key, offset)], "RANGE").Values;
+        var unified = compiler.Unify([key, compiler.CompileOperator(sign, key, offset)], "RANGE").Values;
         var rowKey = unified[0];
         var shiftedKey = unified[1];
         var order = new RowOrder([new SortColumn(0, ordering.IsDescending, ordering.NullsFirst == true)], PgOrder.Compare);
         return (partition, index) =>
         {
-            Checked(offset.Evaluate([]));
+            CheckOffset(offset.Evaluate([]));
             object?[] limit = [shiftedKey.Evaluate(partition.Rows[index])];
 
             // Binary search: the frame starts at the first row that reaches the limit, and ends at the first beyond it.
@@ -141,7 +141,7 @@ internal sealed class WindowFrame
             $"a RANGE frame cannot measure an offset in values of type {PgTypes.Display(keyType)}; use ROWS or GROUPS");
     }
 
-    private static object Checked(object? offset) => offset switch
+    private static object CheckOffset(object? offset) => offset switch
     {
         null => throw SqlError.Of(SqlError.NullValueNotAllowed, "frame offset must not be null"),
         long and >= 0 or double and >= 0 => offset,

@@ -16,7 +16,7 @@ internal sealed record WindowFunction(SqlType Type, Func<WindowPartition, Run.Ho
 internal static class WindowFunctions
 {
     /// <exception cref="SqlException">There is no such function, or it does not accept these arguments.</exception>
-    public static WindowFunction Of(Call call, Scope scope, PgContext context, FunctionCatalog functions, Run run)
+    public static WindowFunction Compile(Call call, Scope scope, PgContext context, FunctionCatalog functions, Run run)
     {
         var compiler = new PgCompiler(scope, context, functions);
         var frame = new WindowFrame(call.Over!, compiler);
@@ -28,7 +28,7 @@ internal static class WindowFunctions
         var callWithoutWindow = call with { Over = null };
         if (functions.IsAggregate(callWithoutWindow))
         {
-            return OfFrames(Aggregation.Of(callWithoutWindow, scope, functions, run), frame, run);
+            return CreateWindowAggregate(Aggregation.Of(callWithoutWindow, scope, functions, run), frame, run);
         }
 
         if (call.Filter is not null)
@@ -40,35 +40,35 @@ internal static class WindowFunctions
         Compiled GetIntegerArgument(int index) => compiler.Assign(arguments[index], SqlType.Integer);
         return (call.Name, arguments.Count) switch
         {
-            ("ROW_NUMBER", 0) => Each(SqlType.Bigint, (_, index) => index + 1L),
-            ("RANK", 0) => Each(SqlType.Bigint, (rows, index) => rows.StartOf(rows.GroupOf(index)) + 1L),
-            ("DENSE_RANK", 0) => Each(SqlType.Bigint, (rows, index) => rows.GroupOf(index) + 1L),
-            ("PERCENT_RANK", 0) => Each(SqlType.Double, (rows, index) => rows.StartOf(rows.GroupOf(index)) / Math.Max(rows.Count - 1.0, 1)),
-            ("CUME_DIST", 0) => Each(SqlType.Double, (rows, index) => rows.StartOf(rows.GroupOf(index) + 1) / (double)rows.Count),
-            ("NTILE", 1) => Tiles(GetIntegerArgument(0)),
+            ("ROW_NUMBER", 0) => CreatePerRowFunction(SqlType.Bigint, (_, index) => index + 1L),
+            ("RANK", 0) => CreatePerRowFunction(SqlType.Bigint, (rows, index) => rows.GetGroupStart(rows.GetPeerGroup(index)) + 1L),
+            ("DENSE_RANK", 0) => CreatePerRowFunction(SqlType.Bigint, (rows, index) => rows.GetPeerGroup(index) + 1L),
+            ("PERCENT_RANK", 0) => CreatePerRowFunction(SqlType.Double, (rows, index) => rows.GetGroupStart(rows.GetPeerGroup(index)) / Math.Max(rows.Count - 1.0, 1)),
+            ("CUME_DIST", 0) => CreatePerRowFunction(SqlType.Double, (rows, index) => rows.GetGroupStart(rows.GetPeerGroup(index) + 1) / (double)rows.Count),
+            ("NTILE", 1) => CreateNtile(GetIntegerArgument(0)),
             ("LAG" or "LEAD", >= 1 and <= 3) => CreateLagOrLead(call.Name, arguments, compiler),
-            ("FIRST_VALUE", 1) => InFrame(arguments[0], frame, (start, _, _) => start),
-            ("LAST_VALUE", 1) => InFrame(arguments[0], frame, (_, end, _) => end - 1),
+            ("FIRST_VALUE", 1) => CreateFrameValueFunction(arguments[0], frame, (start, _, _) => start),
+            ("LAST_VALUE", 1) => CreateFrameValueFunction(arguments[0], frame, (_, end, _) => end - 1),
             ("NTH_VALUE", 2) => CreateNthValue(arguments[0], GetIntegerArgument(1), frame),
             _ when PgFunctions.All.Has(call.Name) => throw SqlError.Of(
                 SqlError.WrongObjectType, $"{call.Name.ToLowerInvariant()} works on a single row, so it takes no OVER"),
-            _ => throw PgCompiler.NoFunction(call.Name, arguments),
+            _ => throw PgCompiler.CreateUndefinedFunctionError(call.Name, arguments),
         };
     }
 
-    private static WindowFunction Each(SqlType type, Func<WindowPartition, int, object?> valueAt) =>
+    private static WindowFunction CreatePerRowFunction(SqlType type, Func<WindowPartition, int, object?> valueAt) =>
         new(type, (rows, _, _) => index => valueAt(rows, index));
 
-    private static int? Positive(Compiled number, object?[] row, string function, string state) => (int?)number.Evaluate(row) switch
+    private static int? EvaluatePositiveArgument(Compiled number, object?[] row, string function, string state) => (int?)number.Evaluate(row) switch
     {
         <= 0 => throw SqlError.Of(state, $"argument of {function} must be greater than zero"),
         var value => value,
     };
 
     /// <summary>The first tiles get one more row each where the rows do not divide evenly.</summary>
-    private static WindowFunction Tiles(Compiled count) => Each(SqlType.Integer, (rows, index) =>
+    private static WindowFunction CreateNtile(Compiled count) => CreatePerRowFunction(SqlType.Integer, (rows, index) =>
     {
-        if (Positive(count, rows.Rows[0], "ntile", "22014") is not { } tiles)
+        if (EvaluatePositiveArgument(count, rows.Rows[0], "ntile", "22014") is not { } tiles)
         {
             return null;
         }
@@ -93,7 +93,7 @@ internal static class WindowFunctions
         }
 
         var direction = name == "LAG" ? -1 : 1;
-        return Each(type, (rows, index) =>
+        return CreatePerRowFunction(type, (rows, index) =>
         {
             if ((int?)distance.Evaluate(rows.Rows[index]) is not { } steps)
             {
@@ -111,17 +111,17 @@ internal static class WindowFunctions
     }
 
     private static WindowFunction CreateNthValue(Compiled value, Compiled nth, WindowFrame frame) =>
-        InFrame(value, frame, (start, _, row) =>
+        CreateFrameValueFunction(value, frame, (start, _, row) =>
         {
-            var number = Positive(nth, row, "nth_value", "22016");
+            var number = EvaluatePositiveArgument(nth, row, "nth_value", "22016");
             return number is null ? null : start + number.Value - 1L;
         });
 
     /// <param name="choose">Gets the frame's start and end and the current row, and returns an index.</param>
-    private static WindowFunction InFrame(Compiled value, WindowFrame frame, Func<int, int, object?[], long?> choose) =>
-        Each(value.Type ?? SqlType.String, (rows, index) =>
+    private static WindowFunction CreateFrameValueFunction(Compiled value, WindowFrame frame, Func<int, int, object?[], long?> choose) =>
+        CreatePerRowFunction(value.Type ?? SqlType.String, (rows, index) =>
         {
-            var (start, end) = frame.Of(rows, index);
+            var (start, end) = frame.GetBounds(rows, index);
             if (choose(start, end, rows.Rows[index]) is not { } chosen || chosen < start || chosen >= end)
             {
                 return null;
@@ -130,13 +130,13 @@ internal static class WindowFunctions
             return value.Evaluate(rows.Rows[(int)chosen]);
         });
 
-    private static WindowFunction OfFrames(Aggregation function, WindowFrame frame, Run run) => new(function.Result, (rows, states, arguments) =>
+    private static WindowFunction CreateWindowAggregate(Aggregation function, WindowFrame frame, Run run) => new(function.Result, (rows, states, arguments) =>
     {
         var aggregate = new MovingAggregate(function, rows.Rows, states, arguments, run);
         return index =>
         {
-            var (start, end) = frame.Of(rows, index);
-            return aggregate.Of(start, end);
+            var (start, end) = frame.GetBounds(rows, index);
+            return aggregate.EvaluateFrame(start, end);
         };
     });
 }

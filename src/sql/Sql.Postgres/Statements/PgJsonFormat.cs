@@ -19,7 +19,7 @@ internal sealed class PgJsonFormat(IReadOnlyList<Column> columns, bool isKey) : 
     [ThreadStatic]
     private static Utf8JsonWriter? _writer;
 
-    private readonly StructType _row = new([.. columns.Select(column => (column.Name, column.Type))]);
+    private readonly StructType _rowType = new([.. columns.Select(column => (column.Name, column.Type))]);
 
     public override bool IsBare { get; } = isKey && columns.Count == 1;
 
@@ -34,7 +34,7 @@ internal sealed class PgJsonFormat(IReadOnlyList<Column> columns, bool isKey) : 
         }
         else
         {
-            Write(writer, value, _row);
+            Write(writer, value, _rowType);
         }
 
         writer.Flush();
@@ -46,7 +46,7 @@ internal sealed class PgJsonFormat(IReadOnlyList<Column> columns, bool isKey) : 
         {
             var reader = new Utf8JsonReader(bytes);
             reader.Read();
-            return IsBare ? [Read(ref reader, Columns[0].Type)] : ReadFields(ref reader, _row);
+            return IsBare ? [Read(ref reader, Columns[0].Type)] : ReadFields(ref reader, _rowType);
         }
         catch (Exception e) when (e is InvalidOperationException or SqlException { State: not SqlError.OutOfMemory })
         {
@@ -121,7 +121,7 @@ internal sealed class PgJsonFormat(IReadOnlyList<Column> columns, bool isKey) : 
                 writer.WriteStringValue(value.ToString());
                 break;
             case decimal or WideDecimal when type == PgTypes.Numeric:
-                writer.WriteRawValue(Decimals.TextOf(value, 0), skipInputValidation: true);
+                writer.WriteRawValue(Decimals.Format(value, 0), skipInputValidation: true);
                 break;
             case object?[] fields when type is StructType structType:
                 writer.WriteStartObject();

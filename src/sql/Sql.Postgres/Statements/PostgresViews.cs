@@ -17,11 +17,11 @@ internal sealed class PostgresViews : IPostgresViews
 
     public static PostgresViews Instance { get; } = new();
 
-    /// <summary>The name that the catalog has for a name of this dialect: the reverse of <see cref="PgNames.Shown"/>.</summary>
-    public static string StoredName(string name)
+    /// <summary>The name that the catalog has for a name of this dialect: the reverse of <see cref="PgNames.ToDisplayName"/>.</summary>
+    public static string ToStoredName(string name)
     {
         var upper = name.ToUpperInvariant();
-        return PgNames.Shown(upper) == name ? upper : name;
+        return PgNames.ToDisplayName(upper) == name ? upper : name;
     }
 
     public Statement ReadStatement(string text) => ViewStatementParser.Read(text);
@@ -36,7 +36,7 @@ internal sealed class PostgresViews : IPostgresViews
 
         if (select.Relations.Any(relation => relation.Schema == PgSchemas.Topics))
         {
-            throw ViewSession.Missing("the guessed columns of a topic; declare them with CREATE STREAM");
+            throw ViewSession.CreateDependencyError("the guessed columns of a topic; declare them with CREATE STREAM");
         }
 
         return select.Expression;
@@ -48,7 +48,7 @@ internal sealed class PostgresViews : IPostgresViews
         return new PgDialect(new PgContext(session, new ViewCatalog(new Catalog { Sources = catalog.Sources }, session)));
     }
 
-    public Column RecordColumnOf(Column column) => new(StoredName(column.Name), RecordTypeOf(column.Type));
+    public Column RecordColumnOf(Column column) => new(ToStoredName(column.Name), RecordTypeOf(column.Type));
 
     public object? RecordValueOf(object? value, SqlType type) => (value, type) switch
     {

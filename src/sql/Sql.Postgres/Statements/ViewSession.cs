@@ -13,19 +13,19 @@ internal sealed class ViewSession(ViewQuery query) : IPgSession
     private const string TimeZone = "TimeZone";
     private const string SearchPath = "search_path";
 
-    public string User => throw Missing("the current user");
+    public string User => throw CreateDependencyError("the current user");
 
-    public string Database => throw Missing("the current database");
+    public string Database => throw CreateDependencyError("the current database");
 
-    public int ProcessId => throw Missing("the connection");
+    public int ProcessId => throw CreateDependencyError("the connection");
 
     public TimeZoneInfo Zone { get; } = PgZones.Find(query.TimeZone);
 
-    public DateTimeOffset TransactionStart => throw Missing("the current time");
+    public DateTimeOffset TransactionStart => throw CreateDependencyError("the current time");
 
     public IEnumerable<string> SettingNames => [SearchPath, TimeZone];
 
-    public static SqlException Missing(string what) =>
+    public static SqlException CreateDependencyError(string what) =>
         SqlError.Of(SqlError.FeatureNotSupported, $"a query that is kept current cannot depend on {what}");
 
     public string? Setting(string name)
@@ -38,48 +38,48 @@ internal sealed class ViewSession(ViewQuery query) : IPgSession
         return name.Equals(SearchPath, StringComparison.OrdinalIgnoreCase) ? query.SearchPath : null;
     }
 
-    public void Set(string name, string value, bool isLocal) => throw Missing("the settings of a session");
+    public void Set(string name, string value, bool isLocal) => throw CreateDependencyError("the settings of a session");
 }
 
 /// <summary>The names that such a query can use: streams, tables and views. The columns of topics are guesses, which may change.</summary>
 internal sealed class ViewCatalog : IPgCatalog, ICatalogHost
 {
-    private readonly PgCatalog _all;
+    private readonly PgCatalog _catalog;
 
-    public ViewCatalog(Catalog sources, IPgSession session) => _all = new PgCatalog(sources, session, this);
+    public ViewCatalog(Catalog sources, IPgSession session) => _catalog = new PgCatalog(sources, session, this);
 
     public ISchemaRegistry? Schemas => null;
 
     public Relation? FindRelation(string? schema, string name)
     {
-        if (_all.FindRelation(schema, name) is not null)
+        if (_catalog.FindRelation(schema, name) is not null)
         {
-            throw ViewSession.Missing($"the system table {name}");
+            throw ViewSession.CreateDependencyError($"the system table {name}");
         }
 
         return null;
     }
 
-    public Source? FindSource(string? schema, string name) => _all.FindSource(schema, name);
+    public Source? FindSource(string? schema, string name) => _catalog.FindSource(schema, name);
 
     public long OidOf(SqlType regType, string name)
     {
         if (regType != PgTypes.RegType)
         {
-            throw ViewSession.Missing("OIDs");
+            throw ViewSession.CreateDependencyError("OIDs");
         }
 
-        return _all.OidOf(regType, name);
+        return _catalog.OidOf(regType, name);
     }
 
     public string NameOf(SqlType regType, long oid)
     {
         if (regType != PgTypes.RegType)
         {
-            throw ViewSession.Missing("OIDs");
+            throw ViewSession.CreateDependencyError("OIDs");
         }
 
-        return _all.NameOf(regType, oid);
+        return _catalog.NameOf(regType, oid);
     }
 
     public bool MayRead(string topic) => false;

@@ -23,7 +23,7 @@ internal sealed class ViewStatementParser : PgParser
         try
         {
             var statement = parser.ReadStatement();
-            statement.Text = parser.TextFrom(start);
+            statement.Text = parser.GetTextFrom(start);
             parser.ExpectEnd();
             return statement;
         }
@@ -37,128 +37,128 @@ internal sealed class ViewStatementParser : PgParser
     {
         if (Current.Is("ALTER") || Peek().Is("OR"))
         {
-            throw Unsupported("a materialized view cannot be altered or replaced; drop it, and create it again");
+            throw CreateUnsupportedViewError("a materialized view cannot be altered or replaced; drop it, and create it again");
         }
 
         var verb = Take().Text;
         Expect("MATERIALIZED", "VIEW");
         return verb switch
         {
-            "CREATE" => Create(),
-            "DROP" => Drop(),
-            _ => Refresh(),
+            "CREATE" => ParseCreateView(),
+            "DROP" => ParseDropView(),
+            _ => ParseRefreshView(),
         };
     }
 
-    private CreateView Create()
+    private CreateView ParseCreateView()
     {
         var ifNotExists = TryTake("IF", "NOT", "EXISTS");
-        var name = ViewName();
-        var columns = Current.Is("(") ? Enclosed(Name) : [];
-        var options = TryTake("WITH") ? Enclosed(Option) : [];
+        var name = ParseViewName();
+        var columns = Current.Is("(") ? ParseParenthesizedList(ParseName) : [];
+        var options = TryTake("WITH") ? ParseParenthesizedList(ParseOption) : [];
         if (Current.Is("USING") || Current.Is("TABLESPACE"))
         {
-            throw Missing(Current.Text);
+            throw CreateUnsupportedError(Current.Text);
         }
 
         var duplicate = options.CountBy(option => option.Key).FirstOrDefault(count => count.Value > 1).Key;
         if (duplicate is not null)
         {
-            throw Rejected(SqlError.InvalidParameterValue, $"the option {duplicate} is given twice");
+            throw CreateError(SqlError.InvalidParameterValue, $"the option {duplicate} is given twice");
         }
 
         Expect("AS");
-        var select = Selection();
+        var select = ParseSelectStatement();
         if (select.Expression is null)
         {
-            throw Unsupported("a materialized view is always kept current; leave out EMIT");
+            throw CreateUnsupportedViewError("a materialized view is always kept current; leave out EMIT");
         }
 
-        Data();
+        ParseWithDataClause();
         var properties = new Dictionary<string, object?>(options, StringComparer.OrdinalIgnoreCase);
         return new CreateView(name, IsTable: null, ifNotExists, properties, new ViewQuery(select.Text, IsPostgres: true)) { Columns = columns };
     }
 
-    private DropSource Drop()
+    private DropSource ParseDropView()
     {
         var ifExists = TryTake("IF", "EXISTS");
-        var name = ViewName();
+        var name = ParseViewName();
         TryTake("RESTRICT");
         if (Current.Is(","))
         {
-            throw Unsupported("one statement drops one materialized view");
+            throw CreateUnsupportedViewError("one statement drops one materialized view");
         }
 
         if (Current.Is("CASCADE"))
         {
-            throw Unsupported("CASCADE is not supported; first drop what reads the view");
+            throw CreateUnsupportedViewError("CASCADE is not supported; first drop what reads the view");
         }
 
         return new DropSource(name, IsTable: true, ifExists, DeletesTopic: true) { IsView = true };
     }
 
-    private RefreshView Refresh()
+    private RefreshView ParseRefreshView()
     {
         TryTake("CONCURRENTLY");
-        var name = ViewName();
-        Data();
+        var name = ParseViewName();
+        ParseWithDataClause();
         return new RefreshView(name);
     }
 
-    private void Data()
+    private void ParseWithDataClause()
     {
         if (!TryTake("WITH", "DATA") && Current.Is("WITH") && Peek().Is("NO"))
         {
-            throw Unsupported("WITH NO DATA is not supported: a materialized view is always kept current");
+            throw CreateUnsupportedViewError("WITH NO DATA is not supported: a materialized view is always kept current");
         }
     }
 
-    private string ViewName()
+    private string ParseViewName()
     {
-        var parts = List(Label, ".");
+        var parts = ReadSeparated(ParseLabel, ".");
         if (parts is not ([_] or [PgSchemas.Public, _] or [_, PgSchemas.Public, _]))
         {
-            throw Rejected(SqlError.InvalidSchemaName, $"materialized views are in the schema {PgSchemas.Public}");
+            throw CreateError(SqlError.InvalidSchemaName, $"materialized views are in the schema {PgSchemas.Public}");
         }
 
-        return PostgresViews.StoredName(parts[^1]);
+        return PostgresViews.ToStoredName(parts[^1]);
     }
 
-    private KeyValuePair<string, object?> Option()
+    private KeyValuePair<string, object?> ParseOption()
     {
-        var name = Label();
+        var name = ParseLabel();
         Expect("=");
         TryTake("INTERVAL");
         var sign = TryTake("-") ? "-" : "";
-        var value = sign + (Current.Kind is TokenKind.Text or TokenKind.Integer ? Take().Text : Label());
+        var value = sign + (Current.Kind is TokenKind.Text or TokenKind.Integer ? Take().Text : ParseLabel());
         if (name.Equals(ViewProperties.GracePeriod, StringComparison.OrdinalIgnoreCase))
         {
-            value = DurationOf(value);
+            value = ConvertToKsqlDuration(value);
         }
 
         return new(name, value);
     }
 
     /// <summary>An interval as ksqlDB's dialect writes durations.</summary>
-    private string DurationOf(string text)
+    private string ConvertToKsqlDuration(string text)
     {
         var interval = Interval.Parse(text);
         if (interval.Months != 0 || interval.Span < 0)
         {
-            throw Rejected(SqlError.InvalidParameterValue, "grace_period must not be negative, and takes no months or years");
+            throw CreateError(SqlError.InvalidParameterValue, "grace_period must not be negative, and takes no months or years");
         }
 
         var (days, micros) = Int128.DivRem(interval.Span, PgTimes.Day);
         return string.Create(CultureInfo.InvariantCulture, $"{days} DAYS {micros / 1000} MILLISECONDS");
     }
 
-    private List<T> Enclosed<T>(Func<T> read)
+    private List<T> ParseParenthesizedList<T>(Func<T> read)
     {
         Expect("(");
-        var items = List(read);
+        var items = ReadSeparated(read);
         Expect(")");
         return items;
     }
 
-    private SqlException Unsupported(string message) => Rejected(SqlError.FeatureNotSupported, message);
+    private SqlException CreateUnsupportedViewError(string message) => CreateError(SqlError.FeatureNotSupported, message);
 }

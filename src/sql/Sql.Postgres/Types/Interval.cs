@@ -9,7 +9,7 @@ namespace Milena.Sql.Postgres.Types;
 /// </summary>
 internal sealed partial record Interval(int Months, int Days, long Micros) : IComparable
 {
-    /// <summary>Each unit's names and size. <see cref="UnitOf"/> returns the first name.</summary>
+    /// <summary>Each unit's names and size. <see cref="NormalizeUnit"/> returns the first name.</summary>
     private static readonly (string[] Names, Interval Size)[] Units =
     [
         (["microsecond", "microseconds", "us", "usec", "usecs"], new(0, 0, 1)),
@@ -30,14 +30,14 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
     public Int128 Span => ((((Int128)Months * 30) + Days) * PgTimes.Day) + Micros;
 
     public static Interval operator +(Interval left, Interval right) =>
-        Of((decimal)left.Months + right.Months, (decimal)left.Days + right.Days, (decimal)left.Micros + right.Micros);
+        CreateChecked((decimal)left.Months + right.Months, (decimal)left.Days + right.Days, (decimal)left.Micros + right.Micros);
 
-    public static Interval operator -(Interval value) => Of(-(decimal)value.Months, -(decimal)value.Days, -(decimal)value.Micros);
+    public static Interval operator -(Interval value) => CreateChecked(-(decimal)value.Months, -(decimal)value.Days, -(decimal)value.Micros);
 
     public static Interval operator -(Interval left, Interval right) => left + -right;
 
     /// <summary>The usual name of a unit such as <c>MINS</c>; the name in lower case if it is no unit.</summary>
-    public static string UnitOf(string name)
+    public static string NormalizeUnit(string name)
     {
         var lower = name.ToLowerInvariant();
         return Array.Find(Units, unit => unit.Names.Contains(lower)).Names?[0] ?? lower;
@@ -69,7 +69,7 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
             isInTimePart |= part.Groups["t"].Success;
             if (!part.Success || (isInTimePart && !isIso))
             {
-                throw Invalid(text);
+                throw CreateSyntaxError(text);
             }
 
             at += part.Length;
@@ -100,7 +100,7 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
                     unit = "mon";
                 }
 
-                var unitSize = Array.Find(Units, entry => entry.Names.Contains(unit)).Size ?? throw Invalid(text);
+                var unitSize = Array.Find(Units, entry => entry.Names.Contains(unit)).Size ?? throw CreateSyntaxError(text);
                 sum += MultiplyUnit(unitSize, GetSign(part) * GetNumber(part, "number"));
             }
         }
@@ -108,7 +108,7 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
         return isAgo ? -sum : sum;
     }
 
-    public Interval Times(double factor) => Scaled(part => part * factor);
+    public Interval Times(double factor) => ScaleParts(part => part * factor);
 
     public Interval DividedBy(double divisor)
     {
@@ -117,7 +117,7 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
             throw SqlError.Of(SqlError.DivisionByZero, "division by zero");
         }
 
-        return Scaled(part => part / divisor);
+        return ScaleParts(part => part / divisor);
     }
 
     public int CompareTo(object? obj) => Span.CompareTo(((Interval)obj!).Span);
@@ -155,7 +155,7 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
             }
 
             // long.MinValue has no absolute value.
-            text.Append(PgTimeTexts.OfTime(Math.Abs(Math.Max(Micros, -long.MaxValue))));
+            text.Append(PgTimeTexts.FormatTime(Math.Abs(Math.Max(Micros, -long.MaxValue))));
         }
 
         return text.ToString(1, text.Length - 1);
@@ -185,11 +185,11 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
 
         if (minutes >= 60 || seconds > 60)
         {
-            throw Invalid(text);
+            throw CreateSyntaxError(text);
         }
 
         var totalSeconds = (((hours * 60) + minutes) * 60) + seconds;
-        return Of(0, 0, GetSign(part) * totalSeconds * PgTimes.Second);
+        return CreateChecked(0, 0, GetSign(part) * totalSeconds * PgTimes.Second);
     }
 
     private static Interval ParseYearsAndMonths(Match part, string text)
@@ -198,10 +198,10 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
         var months = GetNumber(part, "months");
         if (months >= 12)
         {
-            throw Invalid(text);
+            throw CreateSyntaxError(text);
         }
 
-        return Of(GetSign(part) * ((years * 12) + months), 0, 0);
+        return CreateChecked(GetSign(part) * ((years * 12) + months), 0, 0);
     }
 
     /// <summary>A number without a unit counts days before a time of day, and seconds at the end.</summary>
@@ -217,16 +217,16 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
         return isBeforeTime ? "d" : "";
     }
 
-    private static SqlException Invalid(string text) =>
+    private static SqlException CreateSyntaxError(string text) =>
         SqlError.Of(SqlError.InvalidDatetimeFormat, $"invalid input syntax for type interval: \"{text}\"");
 
-    private static Interval Of(decimal months, decimal days, decimal micros)
+    private static Interval CreateChecked(decimal months, decimal days, decimal micros)
     {
         if (months is < int.MinValue or > int.MaxValue
             || days is < int.MinValue or > int.MaxValue
             || Math.Abs(micros) > long.MaxValue)
         {
-            throw PgTimes.OutOfRange("interval");
+            throw PgTimes.CreateOutOfRangeError("interval");
         }
 
         return new Interval((int)months, (int)days, (long)Math.Round(micros));
@@ -237,10 +237,10 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
     {
         var months = unit.Months > 1 ? Math.Round(unit.Months * count) : unit.Months * count;
         var days = (unit.Days * count) + (months % 1 * 30);
-        return Of(Math.Truncate(months), Math.Truncate(days), (unit.Micros * count) + (days % 1 * PgTimes.Day));
+        return CreateChecked(Math.Truncate(months), Math.Truncate(days), (unit.Micros * count) + (days % 1 * PgTimes.Day));
     }
 
-    private Interval Scaled(Func<double, double> scale)
+    private Interval ScaleParts(Func<double, double> scale)
     {
         var months = scale(Months);
         var days = scale(Days);
@@ -248,14 +248,14 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
         var isInRange = Math.Abs(months) < 1e10 && Math.Abs(days) < 1e10 && Math.Abs(micros) < 9.2e18;
         if (!isInRange)
         {
-            throw PgTimes.OutOfRange("interval");
+            throw PgTimes.CreateOutOfRangeError("interval");
         }
 
         var carriedDays = Math.Round(months % 1 * 30, 6);
         var carriedSeconds = Math.Round(((days % 1) + (carriedDays % 1)) * TimeSpan.SecondsPerDay, 6);
         var totalDays = (long)days + (long)carriedDays + (long)(carriedSeconds / TimeSpan.SecondsPerDay);
         var totalMicros = (long)Math.Round(micros + (carriedSeconds % TimeSpan.SecondsPerDay * PgTimes.Second));
-        return Of((long)months, totalDays, totalMicros);
+        return CreateChecked((long)months, totalDays, totalMicros);
     }
 
     [GeneratedRegex(@"\G\s*(?<t>t)?(?<sign>[+-]?)\s*(?<number>[0-9]{1,16}(?:\.[0-9]*)?|\.[0-9]+)(?![0-9])"

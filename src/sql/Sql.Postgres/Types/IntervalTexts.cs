@@ -16,9 +16,9 @@ internal static partial class IntervalTexts
 
     public static string Format(Interval value, string style) => style switch
     {
-        Iso => AsIso(value),
-        Verbose => AsVerbose(value),
-        Standard => AsStandard(value),
+        Iso => FormatIso(value),
+        Verbose => FormatVerbose(value),
+        Standard => FormatSqlStandard(value),
         _ => value.ToString(),
     };
 
@@ -35,7 +35,7 @@ internal static partial class IntervalTexts
 
     /// <summary>Reads a literal such as <c>'1 2:03' DAY TO MINUTE</c>. What is smaller than the last field is cut off.</summary>
     /// <returns>A text that means this interval in every style.</returns>
-    public static string OfFields(string text, string first, string last)
+    public static string NormalizeQualifiedLiteral(string text, string first, string last)
     {
         text = text.Trim();
         if (last == "HOUR" && DaysAndHours().Match(text) is { Success: true, Groups: var numbers })
@@ -54,7 +54,7 @@ internal static partial class IntervalTexts
         }
 
         var value = Interval.Parse(text);
-        return AsIso(last switch
+        return FormatIso(last switch
         {
             "YEAR" => new Interval(value.Months / 12 * 12, 0, 0),
             "MONTH" => new Interval(value.Months, 0, 0),
@@ -66,17 +66,17 @@ internal static partial class IntervalTexts
     }
 
     /// <summary>Years, months, days, hours, minutes and seconds, each with its sign.</summary>
-    private static decimal[] FieldsOf(Interval value) =>
+    private static decimal[] SplitIntoFields(Interval value) =>
     [
         value.Months / 12, value.Months % 12, value.Days, value.Micros / PgTimes.Hour, value.Micros / PgTimes.Minute % 60,
         (decimal)(value.Micros % PgTimes.Minute) / PgTimes.Second,
     ];
 
-    private static string Digits(decimal number) => number.ToString("0.######", CultureInfo.InvariantCulture);
+    private static string FormatNumber(decimal number) => number.ToString("0.######", CultureInfo.InvariantCulture);
 
-    private static string AsIso(Interval value)
+    private static string FormatIso(Interval value)
     {
-        var parts = FieldsOf(value).Zip("YMDHMS", (count, unit) => count == 0 ? "" : Digits(count) + unit).ToArray();
+        var parts = SplitIntoFields(value).Zip("YMDHMS", (count, unit) => count == 0 ? "" : FormatNumber(count) + unit).ToArray();
         var date = string.Concat(parts[..3]);
         var time = string.Concat(parts[3..]);
         if (time.Length > 0)
@@ -88,9 +88,9 @@ internal static partial class IntervalTexts
     }
 
     /// <summary>If the first field is negative, all fields are negated and "ago" follows.</summary>
-    private static string AsVerbose(Interval value)
+    private static string FormatVerbose(Interval value)
     {
-        var fields = FieldsOf(value).Zip(["year", "mon", "day", "hour", "min", "sec"]).Where(field => field.First != 0).ToList();
+        var fields = SplitIntoFields(value).Zip(["year", "mon", "day", "hour", "min", "sec"]).Where(field => field.First != 0).ToList();
         if (fields.Count == 0)
         {
             return "@ 0";
@@ -106,15 +106,15 @@ internal static partial class IntervalTexts
     {
         var isSingular = (count, unit) is (1, _) or (-1, "sec");
         var plural = isSingular ? "" : "s";
-        return $"{Digits(count)} {unit}{plural}";
+        return $"{FormatNumber(count)} {unit}{plural}";
     }
 
     /// <summary>The standard has intervals of years and months, and of days and a time, with one sign. Others get a sign on each part.</summary>
-    private static string AsStandard(Interval value)
+    private static string FormatSqlStandard(Interval value)
     {
-        var sizes = Array.ConvertAll(FieldsOf(value), field => Digits(Math.Abs(field)));
+        var sizes = Array.ConvertAll(SplitIntoFields(value), field => FormatNumber(Math.Abs(field)));
         var months = $"{sizes[0]}-{sizes[1]}";
-        var time = PgTimeTexts.OfTime(Math.Abs(Math.Max(value.Micros, -long.MaxValue)));
+        var time = PgTimeTexts.FormatTime(Math.Abs(Math.Max(value.Micros, -long.MaxValue)));
         if (time[0] == '0')
         {
             time = time[1..];

@@ -32,16 +32,16 @@ internal static class PgCasts
         || (PgTypes.ItemOf(from) is { } item && to is ArrayType array && IsAssignable(item, array.Item));
 
     /// <summary>The common type of two types, as in UNION; null if there is none.</summary>
-    public static SqlType? Common(SqlType? first, SqlType? second) => (first, second) switch
+    public static SqlType? FindCommonType(SqlType? first, SqlType? second) => (first, second) switch
     {
         (null, _) or (_, null) => first ?? second,
         _ when first == second => first,
         _ when PgTypes.IsText(first) && PgTypes.IsText(second) => SqlType.String,
         _ when PgTypes.IsOid(first) && PgTypes.IsOid(second) => PgTypes.Oid,
         _ when PgTypes.ItemOf(first) is { } left && PgTypes.ItemOf(second) is { } right =>
-            Common(left, right) is { } item ? new ArrayType(item) : null,
-        _ when IsImplicit(first, second) => PgTypes.Unlimited(second),
-        _ when IsImplicit(second, first) => PgTypes.Unlimited(first),
+            FindCommonType(left, right) is { } item ? new ArrayType(item) : null,
+        _ when IsImplicit(first, second) => PgTypes.WithoutLimits(second),
+        _ when IsImplicit(second, first) => PgTypes.WithoutLimits(first),
         _ => null,
     };
 
@@ -61,12 +61,12 @@ internal static class PgCasts
 
         if (PgTypes.IsNumber(from) && PgTypes.IsNumber(to))
         {
-            return OfNumbers(from, to);
+            return CreateNumberCast(from, to);
         }
 
         if (IsIntegerOrOid(from) && IsIntegerOrOid(to))
         {
-            return value => Integer(Long(value), to);
+            return value => BoxInteger(ToInt64(value), to);
         }
 
         if (from == SqlType.Boolean && to == SqlType.Integer)
@@ -86,16 +86,16 @@ internal static class PgCasts
 
         if (from is StructType left && to is StructType right && left.Fields.Count == right.Fields.Count)
         {
-            return OfRows(left, right, context);
+            return FindRowCast(left, right, context);
         }
 
-        return IsJsonLike(from) ? OfJson(from, to, context) : OfTimes(from, to, context.Session);
+        return IsJsonLike(from) ? FindJsonCast(from, to, context) : FindTimeCast(from, to, context.Session);
     }
 
     /// <summary>The cast that changes nothing.</summary>
     public static Func<object, object?> Same { get; } = value => value;
 
-    public static bool Holds(SqlType type, long number) => type switch
+    public static bool CanHold(SqlType type, long number) => type switch
     {
         _ when type == SqlType.Bigint => true,
         _ when type == SqlType.Integer => number is >= int.MinValue and <= int.MaxValue,
@@ -106,11 +106,11 @@ internal static class PgCasts
 
     /// <summary>Makes a value of an integer type or an oid.</summary>
     /// <exception cref="SqlException">The type does not hold the number.</exception>
-    public static object Integer(long number, SqlType type)
+    public static object BoxInteger(long number, SqlType type)
     {
-        if (!Holds(type, number))
+        if (!CanHold(type, number))
         {
-            throw OutOfRange(type);
+            throw CreateOutOfRangeError(type);
         }
 
         if (type == SqlType.Bigint)
@@ -126,16 +126,16 @@ internal static class PgCasts
         return (long)(uint)number;
     }
 
-    public static long Long(object value) => value is int number ? number : (long)value;
+    public static long ToInt64(object value) => value is int number ? number : (long)value;
 
-    public static SqlException OutOfRange(SqlType type) => SqlError.Of(SqlError.NumericValueOutOfRange, $"{PgTypes.Display(type)} out of range");
+    public static SqlException CreateOutOfRangeError(SqlType type) => SqlError.Of(SqlError.NumericValueOutOfRange, $"{PgTypes.Display(type)} out of range");
 
     /// <exception cref="SqlException">The number has more digits before the point than the type.</exception>
     public static object Fit(object number, DecimalType type)
     {
         try
         {
-            return type == PgTypes.Numeric ? PgNumbers.Of(number) : Decimals.Fit(number, type);
+            return type == PgTypes.Numeric ? PgNumbers.ToNumeric(number) : Decimals.Fit(number, type);
         }
         catch (ArithmeticException e)
         {
@@ -144,7 +144,7 @@ internal static class PgCasts
     }
 
     /// <summary>Rounds a double to a real.</summary>
-    public static double Real(double number)
+    public static double RoundToReal(double number)
     {
         if (!float.IsFinite((float)number) && double.IsFinite(number))
         {
@@ -228,16 +228,16 @@ internal static class PgCasts
     private static Func<object, object?> CreateArrayCast(Func<object, object?> itemCast) =>
         value => ((IList)value).Cast<object?>().Select(entry => entry is null ? null : itemCast(entry)).ToList();
 
-    private static Func<object, object?> OfNumbers(SqlType from, SqlType to) => to switch
+    private static Func<object, object?> CreateNumberCast(SqlType from, SqlType to) => to switch
     {
-        DecimalType digits when from == PgTypes.Real => value => Fit(PgNumbers.Of((double)value, RealDigits), digits),
-        DecimalType digits when from == SqlType.Double => value => Fit(PgNumbers.Of((double)value, DoubleDigits), digits),
+        DecimalType digits when from == PgTypes.Real => value => Fit(PgNumbers.FromDouble((double)value, RealDigits), digits),
+        DecimalType digits when from == SqlType.Double => value => Fit(PgNumbers.FromDouble((double)value, DoubleDigits), digits),
         DecimalType digits => value => Fit(value, digits),
         _ when to == SqlType.Double => value => ToDouble(value),
-        _ when to == PgTypes.Real => value => Real(ToDouble(value)),
+        _ when to == PgTypes.Real => value => RoundToReal(ToDouble(value)),
         _ when IsFloat(from) => value => NarrowToInteger(Math.Round((double)value), to),
         _ when from is DecimalType => value => NarrowToInteger(Decimals.Unscaled(value, 0), to),
-        _ => value => Integer(Long(value), to),
+        _ => value => BoxInteger(ToInt64(value), to),
     };
 
     private static bool IsFloat(SqlType type) => type == PgTypes.Real || type == SqlType.Double;
@@ -246,20 +246,20 @@ internal static class PgCasts
     {
         if (rounded is not (>= long.MinValue and < long.MaxValue))
         {
-            throw OutOfRange(type);
+            throw CreateOutOfRangeError(type);
         }
 
-        return Integer((long)rounded, type);
+        return BoxInteger((long)rounded, type);
     }
 
     private static object NarrowToInteger(BigInteger rounded, SqlType type)
     {
         if (rounded.GetBitLength() >= 64)
         {
-            throw OutOfRange(type);
+            throw CreateOutOfRangeError(type);
         }
 
-        return Integer((long)rounded, type);
+        return BoxInteger((long)rounded, type);
     }
 
     /// <summary>The nearest double. .NET's conversion of a decimal is exact only for few digits, so others are parsed from their text.</summary>
@@ -267,8 +267,8 @@ internal static class PgCasts
     {
         double number => number,
         decimal { Scale: <= 6 } and > -1e9m and < 1e9m => (double)(decimal)value,
-        int or long => Long(value),
-        _ => ParseFiniteDouble(Decimals.TextOf(value, 0)),
+        int or long => ToInt64(value),
+        _ => ParseFiniteDouble(Decimals.Format(value, 0)),
     };
 
     private static double ParseFiniteDouble(string text)
@@ -276,13 +276,13 @@ internal static class PgCasts
         var number = double.Parse(text, CultureInfo.InvariantCulture);
         if (!double.IsFinite(number))
         {
-            throw OutOfRange(SqlType.Double);
+            throw CreateOutOfRangeError(SqlType.Double);
         }
 
         return number;
     }
 
-    private static Func<object, object?>? OfRows(StructType from, StructType to, PgContext context)
+    private static Func<object, object?>? FindRowCast(StructType from, StructType to, PgContext context)
     {
         var casts = from.Fields.Zip(to.Fields, (left, right) => Find(left.Type, right.Type, context)).ToList();
         if (casts.Contains(null))
@@ -293,16 +293,16 @@ internal static class PgCasts
         return value => ((object?[])value).Select((field, index) => field is null ? null : casts[index]!(field)).ToArray();
     }
 
-    private static Func<object, object?>? OfJson(SqlType from, SqlType to, PgContext context)
+    private static Func<object, object?>? FindJsonCast(SqlType from, SqlType to, PgContext context)
     {
         if (PgTypes.IsJson(to))
         {
-            return value => PgJson.Of(value, from, context, isBinary: true);
+            return value => PgJson.Serialize(value, from, context, isBinary: true);
         }
 
         if (PgTypes.IsShownAsJson(to))
         {
-            return value => PgJson.ValueOf(PgJson.Parse(PgText.Format(value, from, context)), to, context);
+            return value => PgJson.Deserialize(PgJson.Parse(PgText.Format(value, from, context)), to, context);
         }
 
         var isToScalar = PgTypes.IsNumber(to) || to == SqlType.Boolean;
@@ -320,9 +320,9 @@ internal static class PgCasts
         };
     }
 
-    private static object? TimeOfDay(long micros) => PgTimes.IsInfinite(micros) ? null : PgTimes.Time(PgTimes.TimeOf(micros));
+    private static object? ToTimeOfDay(long micros) => PgTimes.IsInfinite(micros) ? null : PgTimes.BoxTime(PgTimes.TimeOf(micros));
 
-    private static Func<object, object?>? OfTimes(SqlType from, SqlType to, IPgSession session)
+    private static Func<object, object?>? FindTimeCast(SqlType from, SqlType to, IPgSession session)
     {
         if (from == SqlType.Time && to == PgTypes.Interval)
         {
@@ -331,7 +331,7 @@ internal static class PgCasts
 
         if (from == PgTypes.Interval && to == SqlType.Time)
         {
-            return value => PgTimes.Time(PgTimes.TimeOf(((Interval)value).Micros));
+            return value => PgTimes.BoxTime(PgTimes.TimeOf(((Interval)value).Micros));
         }
 
         if (FindLocalMicrosConversion(from, session) is not { } toLocalMicros)
@@ -346,17 +346,17 @@ internal static class PgCasts
 
         if (to == SqlType.Timestamp)
         {
-            return value => PgTimes.Timestamp(toLocalMicros(value));
+            return value => PgTimes.BoxTimestamp(toLocalMicros(value));
         }
 
         if (to == PgTypes.TimestampTz)
         {
-            return value => PgTimes.Timestamp(PgZones.ToUtc(toLocalMicros(value), session.Zone));
+            return value => PgTimes.BoxTimestamp(PgZones.ToUtc(toLocalMicros(value), session.Zone));
         }
 
         if (to == SqlType.Time && from != SqlType.Date)
         {
-            return value => TimeOfDay(toLocalMicros(value));
+            return value => ToTimeOfDay(toLocalMicros(value));
         }
 
         return null;

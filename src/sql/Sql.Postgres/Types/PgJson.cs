@@ -28,93 +28,93 @@ internal static class PgJson
     }
 
     /// <summary>The text of a value as a jsonb.</summary>
-    public static string Canonical(JsonElement value) => value.ValueKind switch
+    public static string Canonicalize(JsonElement value) => value.ValueKind switch
     {
-        JsonValueKind.Object => Object(FieldsOf(value).Select(field => (field.Name, Canonical(field.Value))), isBinary: true),
-        JsonValueKind.Array => Array(value.EnumerateArray().Select(Canonical), isBinary: true),
-        JsonValueKind.String => Quoted(TextOf(value)!),
-        JsonValueKind.Number => Decimals.TextOf(Decimals.Parse(value.GetRawText()), 0),
+        JsonValueKind.Object => FormatObject(GetFields(value).Select(field => (field.Name, Canonicalize(field.Value))), isBinary: true),
+        JsonValueKind.Array => FormatArray(value.EnumerateArray().Select(Canonicalize), isBinary: true),
+        JsonValueKind.String => QuoteString(GetText(value)!),
+        JsonValueKind.Number => Decimals.Format(Decimals.Parse(value.GetRawText()), 0),
         _ => value.GetRawText(),
     };
 
-    public static List<(string Name, JsonElement Value)> FieldsOf(JsonElement value) =>
-        Unescaped(() => value.EnumerateObject().Select(field => (field.Name, field.Value)).ToList());
+    public static List<(string Name, JsonElement Value)> GetFields(JsonElement value) =>
+        ReadCheckingSurrogates(() => value.EnumerateObject().Select(field => (field.Name, field.Value)).ToList());
 
     /// <summary>The value of <c>->></c>: a string without its quotes, null for null, and anything else as JSON.</summary>
-    public static string? TextOf(JsonElement value) => value.ValueKind switch
+    public static string? GetText(JsonElement value) => value.ValueKind switch
     {
         JsonValueKind.Null => null,
-        JsonValueKind.String => Unescaped(value.GetString),
+        JsonValueKind.String => ReadCheckingSurrogates(value.GetString),
         _ => value.GetRawText(),
     };
 
     /// <summary>Any value as JSON.</summary>
     /// <param name="isBinary">Whether the result is a jsonb, and not a json.</param>
-    public static string Of(object? value, SqlType type, PgContext context, bool isBinary) => value switch
+    public static string Serialize(object? value, SqlType type, PgContext context, bool isBinary) => value switch
     {
         null => "null",
         true => "true",
         false => "false",
-        string text when isBinary && type == PgTypes.Json => Canonical(Parse(text)),
+        string text when isBinary && type == PgTypes.Json => Canonicalize(Parse(text)),
         string text when PgTypes.IsJson(type) => text,
-        double number when !double.IsFinite(number) => Quoted(PgText.Format(value, type, context)),
-        double when isBinary => Decimals.TextOf(Decimals.Parse(PgText.Format(value, type, context)), 0),
+        double number when !double.IsFinite(number) => QuoteString(PgText.Format(value, type, context)),
+        double when isBinary => Decimals.Format(Decimals.Parse(PgText.Format(value, type, context)), 0),
         _ when PgTypes.IsNumber(type) => PgText.Format(value, type, context),
         _ when type == SqlType.Timestamp => FormatTimestamp(value, zone: null),
         _ when type == PgTypes.TimestampTz => FormatTimestamp(value, context.Session.Zone),
-        object?[] values when type is StructType row => Object(
-            row.Fields.Select((field, index) => (PgNames.Shown(field.Name), Of(values[index], field.Type, context, isBinary))), isBinary),
-        IDictionary<object, object?> entries when type is MapType map => Object(
-            entries.Select(entry => (PgText.Format(entry.Key, map.Key, context), Of(entry.Value, map.Value, context, isBinary))), isBinary),
+        object?[] values when type is StructType row => FormatObject(
+            row.Fields.Select((field, index) => (PgNames.ToDisplayName(field.Name), Serialize(values[index], field.Type, context, isBinary))), isBinary),
+        IDictionary<object, object?> entries when type is MapType map => FormatObject(
+            entries.Select(entry => (PgText.Format(entry.Key, map.Key, context), Serialize(entry.Value, map.Value, context, isBinary))), isBinary),
         IList items when PgTypes.ItemOf(type) is { } item =>
-            Array(items.Cast<object?>().Select(entry => Of(entry, item, context, isBinary)), isBinary),
-        _ => Quoted(PgText.Format(value, type, context)),
+            FormatArray(items.Cast<object?>().Select(entry => Serialize(entry, item, context, isBinary)), isBinary),
+        _ => QuoteString(PgText.Format(value, type, context)),
     };
 
     /// <summary>Reads JSON as a value of a type, such as a STRUCT.</summary>
     /// <exception cref="SqlException">The JSON has another shape, or a field that the type lacks.</exception>
-    public static object? ValueOf(JsonElement json, SqlType type, PgContext context)
+    public static object? Deserialize(JsonElement json, SqlType type, PgContext context)
     {
         switch (json.ValueKind, type)
         {
             case (JsonValueKind.Null, _):
                 return null;
             case (JsonValueKind.Array, ArrayType array):
-                return json.EnumerateArray().Select(item => ValueOf(item, array.Item, context)).ToList();
+                return json.EnumerateArray().Select(item => Deserialize(item, array.Item, context)).ToList();
             case (JsonValueKind.Object, MapType map):
                 var entries = new Dictionary<object, object?>();
-                foreach (var (name, value) in FieldsOf(json))
+                foreach (var (name, value) in GetFields(json))
                 {
                     var key = PgText.Parse(name, map.Key, context);
-                    entries[key] = ValueOf(value, map.Value, context);
+                    entries[key] = Deserialize(value, map.Value, context);
                 }
 
                 return entries;
             case (JsonValueKind.Object, StructType row):
                 var values = new object?[row.Fields.Count];
-                foreach (var (name, value) in FieldsOf(json))
+                foreach (var (name, value) in GetFields(json))
                 {
-                    var index = FieldOf(row, name);
-                    values[index] = ValueOf(value, row.Fields[index].Type, context);
+                    var index = GetFieldIndex(row, name);
+                    values[index] = Deserialize(value, row.Fields[index].Type, context);
                 }
 
                 return values;
             case (_, ArrayType or MapType or StructType):
                 throw SqlError.Of(SqlError.InvalidTextRepresentation, $"invalid input syntax for type {type}: {json.GetRawText()}");
             default:
-                return PgText.Parse(PgTypes.IsJson(type) ? json.GetRawText() : TextOf(json)!, type, context);
+                return PgText.Parse(PgTypes.IsJson(type) ? json.GetRawText() : GetText(json)!, type, context);
         }
     }
 
     /// <summary>The index of a field, by the name that it is shown with or by its own.</summary>
     /// <exception cref="SqlException">There is no such field.</exception>
-    public static int FieldOf(StructType row, string name)
+    public static int GetFieldIndex(StructType row, string name)
     {
         var names = row.Fields.Select(field => field.Name).ToList();
         var index = names.IndexOf(name);
         if (index < 0)
         {
-            index = names.FindIndex(storedName => PgNames.Shown(storedName) == name);
+            index = names.FindIndex(storedName => PgNames.ToDisplayName(storedName) == name);
         }
 
         if (index < 0)
@@ -126,10 +126,10 @@ internal static class PgJson
     }
 
     /// <param name="items">As JSON.</param>
-    public static string Array(IEnumerable<string> items, bool isBinary) => $"[{string.Join(isBinary ? ", " : ",", items)}]";
+    public static string FormatArray(IEnumerable<string> items, bool isBinary) => $"[{string.Join(isBinary ? ", " : ",", items)}]";
 
     /// <param name="fields">The values are JSON.</param>
-    public static string Object(IEnumerable<(string Name, string Value)> fields, bool isBinary)
+    public static string FormatObject(IEnumerable<(string Name, string Value)> fields, bool isBinary)
     {
         if (isBinary)
         {
@@ -142,14 +142,14 @@ internal static class PgJson
 
         var comma = isBinary ? ", " : ",";
         var colon = isBinary ? ": " : ":";
-        var members = fields.Select(field => $"{Quoted(field.Name)}{colon}{field.Value}");
+        var members = fields.Select(field => $"{QuoteString(field.Name)}{colon}{field.Value}");
         return $"{{{string.Join(comma, members)}}}";
     }
 
-    public static string Quoted(string text)
+    public static string QuoteString(string text)
     {
         // The enclosing object or array copies it again.
-        CallGuard.Reserve(2 * RowEncoding.BytesOf(text, SqlType.String));
+        CallGuard.Reserve(2 * RowEncoding.EstimateBytes(text, SqlType.String));
         var quoted = new StringBuilder("\"");
         foreach (var character in text)
         {
@@ -172,10 +172,10 @@ internal static class PgJson
     }
 
     private static string FormatTimestamp(object timestamp, TimeZoneInfo? zone) =>
-        Quoted(PgTimeTexts.OfTimestamp(PgTimes.MicrosOf(timestamp), zone, isIso: true));
+        QuoteString(PgTimeTexts.FormatTimestamp(PgTimes.MicrosOf(timestamp), zone, isIso: true));
 
     /// <summary>.NET finds half a surrogate pair only when a string is read.</summary>
-    private static T Unescaped<T>(Func<T> read)
+    private static T ReadCheckingSurrogates<T>(Func<T> read)
     {
         try
         {

@@ -27,10 +27,10 @@ internal static class PgNumbers
         }
 
         var scale = Math.Max(ScaleOf(left), ScaleOf(right));
-        return Of(Decimals.Unscaled(left, scale) + Decimals.Unscaled(right, scale), scale);
+        return FromUnscaled(Decimals.Unscaled(left, scale) + Decimals.Unscaled(right, scale), scale);
     }
 
-    public static object Subtract(object left, object right) => Add(left, Decimals.Negate(Of(right)));
+    public static object Subtract(object left, object right) => Add(left, Decimals.Negate(ToNumeric(right)));
 
     public static object Multiply(object left, object right)
     {
@@ -43,15 +43,15 @@ internal static class PgNumbers
             }
         }
 
-        var first = Decimals.PartsOf(left);
-        var second = Decimals.PartsOf(right);
-        return Of(first.Unscaled * second.Unscaled, first.Scale + second.Scale);
+        var first = Decimals.Decompose(left);
+        var second = Decimals.Decompose(right);
+        return FromUnscaled(first.Unscaled * second.Unscaled, first.Scale + second.Scale);
     }
 
     public static object Divide(object left, object right)
     {
-        var dividend = LeadOf(left);
-        var divisor = LeadOf(right);
+        var dividend = GetLeadingGroup(left);
+        var divisor = GetLeadingGroup(right);
         var quotientWeight = dividend.Weight - divisor.Weight;
         if (dividend.Group <= divisor.Group)
         {
@@ -61,36 +61,36 @@ internal static class PgNumbers
         var scaleForPrecision = MinSignificantDigits - (DigitsPerGroup * quotientWeight);
         var operandScale = Math.Max(ScaleOf(left), ScaleOf(right));
         var scale = Math.Min(Math.Max(scaleForPrecision, operandScale), Decimals.MaxDigits);
-        return Quotient(left, right, scale, Rounding.HalfAway);
+        return DivideToScale(left, right, scale, Rounding.HalfAway);
     }
 
-    public static object Quotient(object left, object right, int scale, Rounding rounding)
+    public static object DivideToScale(object left, object right, int scale, Rounding rounding)
     {
-        var (dividend, divisor) = Aligned(left, right, out _);
-        return Of(Decimals.Divide(dividend * Decimals.Power(scale) * divisor.Sign, BigInteger.Abs(divisor), rounding), scale);
+        var (dividend, divisor) = AlignForDivision(left, right, out _);
+        return FromUnscaled(Decimals.Divide(dividend * Decimals.PowerOfTen(scale) * divisor.Sign, BigInteger.Abs(divisor), rounding), scale);
     }
 
     public static object Remainder(object left, object right)
     {
-        var (dividend, divisor) = Aligned(left, right, out var scale);
-        return Of(dividend % divisor, scale);
+        var (dividend, divisor) = AlignForDivision(left, right, out var scale);
+        return FromUnscaled(dividend % divisor, scale);
     }
 
     /// <summary>Rounds to a number of places, and pads to them with zeros. A negative number rounds before the point.</summary>
     public static object Round(object value, int places, Rounding rounding = Rounding.HalfAway)
     {
         var scale = Math.Clamp(places, 0, Decimals.MaxDigits);
-        return Of(Decimals.Unscaled(Decimals.Round(value, places, rounding), scale), scale);
+        return FromUnscaled(Decimals.Unscaled(Decimals.Round(value, places, rounding), scale), scale);
     }
 
     public static int ScaleOf(object value) => value switch { decimal narrow => narrow.Scale, WideDecimal wide => wide.Scale, _ => 0 };
 
-    public static int SignOf(object value) => value is decimal narrow ? Math.Sign(narrow) : Decimals.PartsOf(value).Unscaled.Sign;
+    public static int SignOf(object value) => value is decimal narrow ? Math.Sign(narrow) : Decimals.Decompose(value).Unscaled.Sign;
 
     /// <summary>Makes a numeric of an int or long.</summary>
-    public static object Of(object value) => value switch { int number => (decimal)number, long number => (decimal)number, _ => value };
+    public static object ToNumeric(object value) => value switch { int number => (decimal)number, long number => (decimal)number, _ => value };
 
-    public static object Of(BigInteger unscaled, int scale)
+    public static object FromUnscaled(BigInteger unscaled, int scale)
     {
         if (scale > Decimals.MaxDigits || unscaled.GetBitLength() >= (Decimals.MaxDigits + scale) * BitsPerDigit)
         {
@@ -101,7 +101,7 @@ internal static class PgNumbers
     }
 
     /// <param name="digits">How many significant digits are kept.</param>
-    public static object Of(double value, int digits)
+    public static object FromDouble(double value, int digits)
     {
         if (!double.IsFinite(value))
         {
@@ -113,9 +113,9 @@ internal static class PgNumbers
     }
 
     /// <summary>The first group of four digits that is not zero, and its place from the point. PostgreSQL chooses scales by these.</summary>
-    public static (int Weight, int Group) LeadOf(object value)
+    public static (int Weight, int Group) GetLeadingGroup(object value)
     {
-        var (unscaled, scale) = Decimals.PartsOf(value);
+        var (unscaled, scale) = Decimals.Decompose(value);
         if (unscaled.IsZero)
         {
             return (0, 0);
@@ -132,7 +132,7 @@ internal static class PgNumbers
 
     private static bool AreBothBelow(decimal x, decimal y, decimal limit) => Math.Abs(x) < limit && Math.Abs(y) < limit;
 
-    private static (BigInteger Dividend, BigInteger Divisor) Aligned(object left, object right, out int scale)
+    private static (BigInteger Dividend, BigInteger Divisor) AlignForDivision(object left, object right, out int scale)
     {
         scale = Math.Max(ScaleOf(left), ScaleOf(right));
         if (SignOf(right) == 0)

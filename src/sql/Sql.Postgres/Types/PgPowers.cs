@@ -4,43 +4,43 @@ namespace Milena.Sql.Postgres.Types;
 
 /// <summary>Roots, powers and logarithms of numerics, with at least 16 significant digits as in PostgreSQL.</summary>
 /// <remarks>
-/// They are calculated in fixed point, with <see cref="Spare"/> more decimal places than the result; <c>one</c> is 1 in
+/// They are calculated in fixed point, with <see cref="GuardDigits"/> more decimal places than the result; <c>one</c> is 1 in
 /// that representation. Callers check the domains.
 /// </remarks>
 internal static class PgPowers
 {
-    private const int Spare = 20;
+    private const int GuardDigits = 20;
 
     public static object Sqrt(object value)
     {
-        var scale = ScaleFor((2 * PgNumbers.LeadOf(value).Weight) + 1, value);
-        return Rounded(IntegerSqrt(Decimals.Unscaled(value, 2 * (scale + Spare))), scale + Spare, scale);
+        var scale = ChooseResultScale((2 * PgNumbers.GetLeadingGroup(value).Weight) + 1, value);
+        return RoundToScale(IntegerSqrt(Decimals.Unscaled(value, 2 * (scale + GuardDigits))), scale + GuardDigits, scale);
     }
 
     public static object Exp(object value)
     {
-        var digits = DigitsOf(Decimals.ToDouble(value) / Math.Log(10));
-        var scale = ScaleFor(digits, value);
-        var places = scale + Math.Max(digits, 0) + Spare;
-        return Rounded(Exp(Decimals.Unscaled(value, places), Decimals.Power(places)), places, scale);
+        var digits = CheckDecimalExponent(Decimals.ToDouble(value) / Math.Log(10));
+        var scale = ChooseResultScale(digits, value);
+        var places = scale + Math.Max(digits, 0) + GuardDigits;
+        return RoundToScale(Exp(Decimals.Unscaled(value, places), Decimals.PowerOfTen(places)), places, scale);
     }
 
     public static object Ln(object value)
     {
-        var scale = ScaleFor(DigitsOfLn(value), value);
-        return Rounded(Ln(value, scale + Spare), scale + Spare, scale);
+        var scale = ChooseResultScale(EstimateLnExponent(value), value);
+        return RoundToScale(Ln(value, scale + GuardDigits), scale + GuardDigits, scale);
     }
 
     public static object Log(object logBase, object value)
     {
-        var scale = ScaleFor(DigitsOfLn(value) - DigitsOfLn(logBase), logBase, value);
-        var places = scale + Spare + (2 * Math.Abs(DigitsOfLn(logBase)));
-        return Rounded(Ln(value, places) * Decimals.Power(places) / Ln(logBase, places), places, scale);
+        var scale = ChooseResultScale(EstimateLnExponent(value) - EstimateLnExponent(logBase), logBase, value);
+        var places = scale + GuardDigits + (2 * Math.Abs(EstimateLnExponent(logBase)));
+        return RoundToScale(Ln(value, places) * Decimals.PowerOfTen(places) / Ln(logBase, places), places, scale);
     }
 
     public static object Power(object value, object exponent)
     {
-        var (unscaled, valueScale) = Decimals.PartsOf(value);
+        var (unscaled, valueScale) = Decimals.Decompose(value);
         var integerExponent = Decimals.Unscaled(exponent, 0);
         var isIntegerExponent = Decimals.Compare(Decimals.Of(integerExponent, 0), exponent) == 0;
         if (unscaled.IsZero)
@@ -48,25 +48,25 @@ internal static class PgPowers
             return PgNumbers.Round(PgNumbers.SignOf(exponent) == 0 ? 1m : 0m, 16);
         }
 
-        var digits = DigitsOf(Decimals.ToDouble(exponent) * (BigInteger.Log10(BigInteger.Abs(unscaled)) - valueScale));
-        var scale = isIntegerExponent ? ScaleFor(Math.Min(digits, 0), value) : ScaleFor(digits, value, exponent);
-        var places = scale + Math.Max(digits, 0) + Spare + (int)(integerExponent.GetBitLength() / 3);
+        var digits = CheckDecimalExponent(Decimals.ToDouble(exponent) * (BigInteger.Log10(BigInteger.Abs(unscaled)) - valueScale));
+        var scale = isIntegerExponent ? ChooseResultScale(Math.Min(digits, 0), value) : ChooseResultScale(digits, value, exponent);
+        var places = scale + Math.Max(digits, 0) + GuardDigits + (int)(integerExponent.GetBitLength() / 3);
 
         // |x|^y = exp(y ln |x|)
-        var one = Decimals.Power(places);
+        var one = Decimals.PowerOfTen(places);
         var logarithm = Ln(Decimals.Of(BigInteger.Abs(unscaled), valueScale), places);
         var magnitude = Exp(logarithm * Decimals.Unscaled(exponent, places) / one, one);
 
         // Round twice, so that an exact half which the series has missed in its last digits is still a half.
-        magnitude = Decimals.Divide(magnitude, Decimals.Power(places - scale - (Spare / 2)), Rounding.HalfAway);
+        magnitude = Decimals.Divide(magnitude, Decimals.PowerOfTen(places - scale - (GuardDigits / 2)), Rounding.HalfAway);
         var isNegative = unscaled.Sign < 0 && !integerExponent.IsEven;
-        return Rounded(isNegative ? -magnitude : magnitude, scale + (Spare / 2), scale);
+        return RoundToScale(isNegative ? -magnitude : magnitude, scale + (GuardDigits / 2), scale);
     }
 
-    private static int ScaleFor(int digits, params object[] values) =>
+    private static int ChooseResultScale(int digits, params object[] values) =>
         Math.Clamp(Math.Max(PgNumbers.MinSignificantDigits - digits, values.Max(PgNumbers.ScaleOf)), 0, Decimals.MaxDigits);
 
-    private static int DigitsOf(double log10)
+    private static int CheckDecimalExponent(double log10)
     {
         if (double.IsNaN(log10) || Math.Abs(log10) >= Decimals.MaxDigits)
         {
@@ -77,20 +77,20 @@ internal static class PgPowers
     }
 
     /// <summary>The place of the logarithm's first digit. Near 1, the logarithm is about the distance from 1.</summary>
-    private static int DigitsOfLn(object value)
+    private static int EstimateLnExponent(object value)
     {
         if (Decimals.ToDouble(value) is >= 0.9 and <= 1.1)
         {
-            var (weight, group) = PgNumbers.LeadOf(PgNumbers.Subtract(value, 1m));
+            var (weight, group) = PgNumbers.GetLeadingGroup(PgNumbers.Subtract(value, 1m));
             return group == 0 ? 0 : (PgNumbers.DigitsPerGroup * weight) + (int)Math.Log10(group);
         }
 
-        var (unscaled, scale) = Decimals.PartsOf(value);
+        var (unscaled, scale) = Decimals.Decompose(value);
         return (int)Math.Log10(Math.Abs(BigInteger.Log(unscaled) - (scale * Math.Log(10))));
     }
 
-    private static object Rounded(BigInteger number, int places, int scale) =>
-        PgNumbers.Of(Decimals.Divide(number, Decimals.Power(places - scale), Rounding.HalfAway), scale);
+    private static object RoundToScale(BigInteger number, int places, int scale) =>
+        PgNumbers.FromUnscaled(Decimals.Divide(number, Decimals.PowerOfTen(places - scale), Rounding.HalfAway), scale);
 
     /// <summary>The square root, rounded down, by Newton's method.</summary>
     public static BigInteger IntegerSqrt(BigInteger number)
@@ -134,9 +134,9 @@ internal static class PgPowers
     /// <summary>Splits off powers of 2 and 10, so that the series gets a number between 1 and 2.</summary>
     private static BigInteger Ln(object value, int places)
     {
-        var (unscaled, scale) = Decimals.PartsOf(value);
-        var one = Decimals.Power(places);
-        if (unscaled == Decimals.Power(scale))
+        var (unscaled, scale) = Decimals.Decompose(value);
+        var one = Decimals.PowerOfTen(places);
+        if (unscaled == Decimals.PowerOfTen(scale))
         {
             return 0;
         }
@@ -144,13 +144,13 @@ internal static class PgPowers
         // value = mantissa × 2^binaryExponent / 10^scale, and 10 = 2³ × 5/4.
         var binaryExponent = (int)unscaled.GetBitLength() - 1;
         var mantissa = (unscaled * one) >> binaryExponent;
-        var lnTwo = Series(2 * one, one);
-        var lnTen = (3 * lnTwo) + Series(one * 5 / 4, one);
-        return Series(mantissa, one) + (binaryExponent * lnTwo) - (scale * lnTen);
+        var lnTwo = SumLnSeries(2 * one, one);
+        var lnTen = (3 * lnTwo) + SumLnSeries(one * 5 / 4, one);
+        return SumLnSeries(mantissa, one) + (binaryExponent * lnTwo) - (scale * lnTen);
     }
 
     /// <summary>ln x = 2 (z + z³/3 + z⁵/5 + …) with z = (x − 1) / (x + 1).</summary>
-    private static BigInteger Series(BigInteger number, BigInteger one)
+    private static BigInteger SumLnSeries(BigInteger number, BigInteger one)
     {
         var term = (number - one) * one / (number + one);
         var sum = BigInteger.Zero;

@@ -14,8 +14,8 @@ internal sealed record PgStyles(bool IsDayFirst, string Intervals, bool EscapesB
 
     public static PgStyles Default { get; } = new(IsDayFirst: false, IntervalTexts.Postgres, EscapesBytes: false, FloatDigits: 1);
 
-    /// <param name="setting">Gives values as <see cref="Checked"/> returns them.</param>
-    public static PgStyles Of(Func<string, string> setting) => new(
+    /// <param name="setting">Gives values as <see cref="NormalizeSetting"/> returns them.</param>
+    public static PgStyles FromSettings(Func<string, string> setting) => new(
         setting(DateStyle).EndsWith("DMY", StringComparison.Ordinal),
         setting(IntervalStyle),
         setting(ByteaOutput) == "escape",
@@ -25,12 +25,12 @@ internal sealed record PgStyles(bool IsDayFirst, string Intervals, bool EscapesB
     /// <param name="current">A date style may name only its format or only its order, and keeps the other part.</param>
     /// <returns>Null if the setting has no such value.</returns>
     /// <exception cref="SqlException">The value is one of PostgreSQL's that Milena lacks.</exception>
-    public static string? Checked(string name, string value, string current)
+    public static string? NormalizeSetting(string name, string value, string current)
     {
         var word = value.Trim().ToLowerInvariant();
         return name switch
         {
-            DateStyle => DateStyleOf(word, current),
+            DateStyle => NormalizeDateStyle(word, current),
             IntervalStyle => IntervalTexts.Styles.Contains(word) ? word : null,
             ByteaOutput => word is "hex" or "escape" ? word : null,
             _ => NormalizeFloatDigits(word),
@@ -47,7 +47,7 @@ internal sealed record PgStyles(bool IsDayFirst, string Intervals, bool EscapesB
         return digits.ToString(CultureInfo.InvariantCulture);
     }
 
-    private static string? DateStyleOf(string words, string current)
+    private static string? NormalizeDateStyle(string words, string current)
     {
         var orders = words.Split(',', StringSplitOptions.TrimEntries)
             .Where(word => word is not ("iso" or "default"))

@@ -12,7 +12,7 @@ internal static class PgText
     /// <summary>The limit on a text that a function or operator makes.</summary>
     public const int MaxLength = TextFunctions.MaxLength;
 
-    private static readonly UTF8Encoding Strict = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     public static string Format(object value, SqlType type, PgContext context) => value switch
     {
@@ -20,17 +20,17 @@ internal static class PgText
         true => "t",
         false => "f",
         double number => FormatFloat(number, isSingle: type == PgTypes.Real, context.Session.Styles.FloatDigits),
-        decimal or WideDecimal => Decimals.TextOf(value, GetDeclaredScale(type)),
-        byte[] bytes when context.Session.Styles.EscapesBytes => Escaped(bytes),
+        decimal or WideDecimal => Decimals.Format(value, GetDeclaredScale(type)),
+        byte[] bytes when context.Session.Styles.EscapesBytes => EscapeBytes(bytes),
         byte[] bytes => @"\x" + Convert.ToHexStringLower(bytes),
         Interval span => IntervalTexts.Format(span, context.Session.Styles.Intervals),
         int or long when type == SqlType.Bigint || type == SqlType.Integer => Convert.ToString(value, CultureInfo.InvariantCulture)!,
-        _ when type == SqlType.Date => PgTimeTexts.OfDate((int)value),
-        _ when type == SqlType.Time => PgTimeTexts.OfTime(PgTimes.MicrosOf(value)),
-        _ when type == SqlType.Timestamp => PgTimeTexts.OfTimestamp(PgTimes.MicrosOf(value), zone: null),
-        _ when type == PgTypes.TimestampTz => PgTimeTexts.OfTimestamp(PgTimes.MicrosOf(value), context.Session.Zone),
+        _ when type == SqlType.Date => PgTimeTexts.FormatDate((int)value),
+        _ when type == SqlType.Time => PgTimeTexts.FormatTime(PgTimes.MicrosOf(value)),
+        _ when type == SqlType.Timestamp => PgTimeTexts.FormatTimestamp(PgTimes.MicrosOf(value), zone: null),
+        _ when type == PgTypes.TimestampTz => PgTimeTexts.FormatTimestamp(PgTimes.MicrosOf(value), context.Session.Zone),
         long oid when PgTypes.IsReg(type) => oid == 0 ? "-" : context.Catalog.NameOf(type, oid),
-        _ when PgTypes.IsShownAsJson(type) => PgJson.Of(value, type, context, isBinary: true),
+        _ when PgTypes.IsShownAsJson(type) => PgJson.Serialize(value, type, context, isBinary: true),
         IList items when type is ArrayType array => FormatArray(items, array.Item, context),
         IList vector => string.Join(' ', vector.Cast<object>()),
         _ => Convert.ToString(value, CultureInfo.InvariantCulture)!,
@@ -41,27 +41,27 @@ internal static class PgText
     {
         _ when type == PgTypes.Char => GetFirstCharacter(text),
         _ when PgTypes.IsText(type) || type == PgTypes.AclItem || type == PgTypes.Void => text,
-        _ when type == SqlType.Boolean => Boolean(text.Trim().ToLowerInvariant()) ?? throw Invalid(text, type),
+        _ when type == SqlType.Boolean => TryParseBoolean(text.Trim().ToLowerInvariant()) ?? throw CreateInvalidInputError(text, type),
         _ when PgTypes.IsReg(type) => ParseOidOrName(text, type, context),
-        _ when PgTypes.IsInteger(type) || PgTypes.IsOid(type) => Integer(text, type),
-        DecimalType digits => PgCasts.Fit(Numeric(text), digits),
-        _ when PgTypes.IsNumber(type) => Float(text, type),
-        _ when type == SqlType.Bytes => Bytes(text),
+        _ when PgTypes.IsInteger(type) || PgTypes.IsOid(type) => ParseInteger(text, type),
+        DecimalType digits => PgCasts.Fit(ParseNumeric(text), digits),
+        _ when PgTypes.IsNumber(type) => ParseFloat(text, type),
+        _ when type == SqlType.Bytes => ParseBytes(text),
         _ when type == PgTypes.Interval => IntervalTexts.Parse(text, context.Session.Styles.Intervals),
         _ when type == SqlType.Date || type == SqlType.Time || PgTypes.IsTimestamp(type) => PgTimeTexts.Parse(text, type, context),
         _ when type == PgTypes.Uuid => ParseUuid(text),
-        _ when type == PgTypes.Jsonb => PgJson.Canonical(PgJson.Parse(text)),
+        _ when type == PgTypes.Jsonb => PgJson.Canonicalize(PgJson.Parse(text)),
         _ when type == PgTypes.Json => PgJson.Parse(text).GetRawText(),
-        _ when PgTypes.IsShownAsJson(type) => PgJson.ValueOf(PgJson.Parse(text), type, context) ?? throw Invalid(text, type),
-        _ when PgTypes.IsAbsent(type) => throw Absent(type),
-        ArrayType array => Items(text).ConvertAll(item => item is null ? null : Parse(item, array.Item, context)),
+        _ when PgTypes.IsShownAsJson(type) => PgJson.Deserialize(PgJson.Parse(text), type, context) ?? throw CreateInvalidInputError(text, type),
+        _ when PgTypes.IsAbsent(type) => throw CreateUnsupportedTypeError(type),
+        ArrayType array => SplitArrayLiteral(text).ConvertAll(item => item is null ? null : Parse(item, array.Item, context)),
         _ => ParseVector(text, type),
     };
 
-    public static SqlException Invalid(string text, SqlType type) =>
+    public static SqlException CreateInvalidInputError(string text, SqlType type) =>
         SqlError.Of(SqlError.InvalidTextRepresentation, $"invalid input syntax for type {PgTypes.Display(type)}: \"{text}\"");
 
-    public static SqlException Absent(SqlType type) =>
+    public static SqlException CreateUnsupportedTypeError(SqlType type) =>
         SqlError.Of(SqlError.FeatureNotSupported, $"values of the type {PgTypes.Display(type)} are not supported");
 
     /// <summary>Parses a literal or parameter. Its memory stays reserved until the statement ends.</summary>
@@ -72,7 +72,7 @@ internal static class PgText
             return text;
         }
 
-        var guardedParse = CallGuard.Around(SqlType.String, _ => Parse(text, type, context));
+        var guardedParse = CallGuard.GuardConversion(SqlType.String, _ => Parse(text, type, context));
         return guardedParse(text)!;
     }
 
@@ -94,14 +94,14 @@ internal static class PgText
     }
 
     /// <exception cref="SqlException">The bytes are no UTF-8.</exception>
-    public static string OfUtf8(byte[] bytes)
+    public static string DecodeUtf8(byte[] bytes)
     {
         if (!System.Text.Unicode.Utf8.IsValid(bytes))
         {
             throw SqlError.Of(SqlError.CharacterNotInRepertoire, "invalid byte sequence for encoding \"UTF8\"");
         }
 
-        return Strict.GetString(bytes);
+        return StrictUtf8.GetString(bytes);
     }
 
     private static int GetDeclaredScale(SqlType type) =>
@@ -109,7 +109,7 @@ internal static class PgText
 
     private static string FormatArray(IList items, SqlType itemType, PgContext context)
     {
-        var texts = items.Cast<object?>().Select(item => item is null ? "NULL" : Quoted(Format(item, itemType, context)));
+        var texts = items.Cast<object?>().Select(item => item is null ? "NULL" : QuoteArrayItem(Format(item, itemType, context)));
         return $"{{{string.Join(',', texts)}}}";
     }
 
@@ -143,7 +143,7 @@ internal static class PgText
         return $"{sign}{digits[0]}{point}{digits[1..]}e+{exponent:00}";
     }
 
-    private static string Escaped(byte[] bytes)
+    private static string EscapeBytes(byte[] bytes)
     {
         CallGuard.ReserveText(8L * bytes.Length);
         var text = new StringBuilder(bytes.Length);
@@ -167,7 +167,7 @@ internal static class PgText
         return text.ToString();
     }
 
-    private static string Quoted(string item)
+    private static string QuoteArrayItem(string item)
     {
         var needsQuotes = item.Length == 0
             || item.AsSpan().ContainsAny("{},\"\\ \t\r\n\v\f")
@@ -195,7 +195,7 @@ internal static class PgText
     {
         if (text.Length > 0 && text.All(char.IsAsciiDigit))
         {
-            return Integer(text, type);
+            return ParseInteger(text, type);
         }
 
         return text == "-" ? 0L : context.Catalog.OidOf(type, text);
@@ -205,18 +205,18 @@ internal static class PgText
     {
         if (!Guid.TryParse(text, out var id))
         {
-            throw Invalid(text, PgTypes.Uuid);
+            throw CreateInvalidInputError(text, PgTypes.Uuid);
         }
 
         return id.ToString();
     }
 
-    private static List<object?> ParseVector(string text, SqlType type) => Allocations.Split(text, " ")
+    private static List<object?> ParseVector(string text, SqlType type) => Allocations.ReserveAndSplit(text, " ")
         .Where(item => item.Length > 0)
-        .Select(object? (item) => Integer(item, PgTypes.ItemOf(type)!))
+        .Select(object? (item) => ParseInteger(item, PgTypes.ItemOf(type)!))
         .ToList();
 
-    private static bool? Boolean(string word)
+    private static bool? TryParseBoolean(string word)
     {
         bool IsPrefixOf(string keyword) => word.Length > 0 && keyword.StartsWith(word, StringComparison.Ordinal);
         if (IsPrefixOf("true") || IsPrefixOf("yes") || word is "on" or "1")
@@ -232,12 +232,12 @@ internal static class PgText
         return null;
     }
 
-    private static object Integer(string text, SqlType type)
+    private static object ParseInteger(string text, SqlType type)
     {
         var digits = text.AsSpan().Trim();
-        if (long.TryParse(digits, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && PgCasts.Holds(type, number))
+        if (long.TryParse(digits, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && PgCasts.CanHold(type, number))
         {
-            return PgCasts.Integer(number, type);
+            return PgCasts.BoxInteger(number, type);
         }
 
         var leadingDigits = digits[..Math.Min(digits.Length, 100)];
@@ -246,13 +246,13 @@ internal static class PgText
             throw CreateOutOfRangeError(text, type);
         }
 
-        throw Invalid(text, type);
+        throw CreateInvalidInputError(text, type);
     }
 
     private static SqlException CreateOutOfRangeError(string text, SqlType type) =>
         SqlError.Of(SqlError.NumericValueOutOfRange, $"{PgTypes.Display(type)} cannot hold \"{text}\": it is out of range");
 
-    private static object Numeric(string text)
+    private static object ParseNumeric(string text)
     {
         try
         {
@@ -260,12 +260,12 @@ internal static class PgText
         }
         catch (FormatException)
         {
-            if (NotFinite(text) is not { } special)
+            if (TryParseNonFinite(text) is not { } special)
             {
-                throw Invalid(text, PgTypes.Numeric);
+                throw CreateInvalidInputError(text, PgTypes.Numeric);
             }
 
-            return PgNumbers.Of(special, 1);
+            return PgNumbers.FromDouble(special, 1);
         }
         catch (OverflowException)
         {
@@ -273,7 +273,7 @@ internal static class PgText
         }
     }
 
-    private static double? NotFinite(string text) => text.Trim().ToLowerInvariant() switch
+    private static double? TryParseNonFinite(string text) => text.Trim().ToLowerInvariant() switch
     {
         "nan" => double.NaN,
         "inf" or "+inf" or "infinity" or "+infinity" => double.PositiveInfinity,
@@ -281,16 +281,16 @@ internal static class PgText
         _ => null,
     };
 
-    private static double Float(string text, SqlType type)
+    private static double ParseFloat(string text, SqlType type)
     {
-        if (NotFinite(text) is { } special)
+        if (TryParseNonFinite(text) is { } special)
         {
             return special;
         }
 
         if (!double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var parsed))
         {
-            throw Invalid(text, type);
+            throw CreateInvalidInputError(text, type);
         }
 
         var number = type == PgTypes.Real ? (float)parsed : parsed;
@@ -303,7 +303,7 @@ internal static class PgText
         return number;
     }
 
-    private static byte[] Bytes(string text)
+    private static byte[] ParseBytes(string text)
     {
         if (text.StartsWith(@"\x", StringComparison.Ordinal))
         {
@@ -325,7 +325,7 @@ internal static class PgText
                 [(byte)'\\', (byte)'\\', ..] => ('\\', 2),
                 [(byte)'\\', var high, var middle, var low, ..] when IsOctalByte(high, middle, low) =>
                     (((high - '0') * 64) + ((middle - '0') * 8) + low - '0', 4),
-                [(byte)'\\', ..] => throw Invalid(text, SqlType.Bytes),
+                [(byte)'\\', ..] => throw CreateInvalidInputError(text, SqlType.Bytes),
                 _ => ((int)source[i], 1),
             };
             bytes.Add((byte)value);
@@ -339,7 +339,7 @@ internal static class PgText
         high is >= '0' and <= '3' && middle is >= '0' and <= '7' && low is >= '0' and <= '7';
 
     /// <summary>Splits an array such as <c>{a,"b c",NULL}</c>.</summary>
-    private static List<string?> Items(string text)
+    private static List<string?> SplitArrayLiteral(string text)
     {
         Allocations.ReserveItems(text);
         if (text.AsSpan().Trim() is not ['{', .. var inner, '}'])

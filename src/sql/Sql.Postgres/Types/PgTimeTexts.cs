@@ -6,19 +6,19 @@ namespace Milena.Sql.Postgres.Types;
 /// <summary>Dates and times as PostgreSQL writes and reads them with the date style <c>ISO</c>.</summary>
 internal static partial class PgTimeTexts
 {
-    private const string Clock = @"(?<hour>[0-9]{1,2}):(?<minute>[0-9]{1,2})(?::(?<second>[0-9]{1,2}(?:\.[0-9]*)?))?(?:\s*(?<half>[ap])m\b)?";
-    private const string Zone = @"(?:\s*(?:(?<sign>[+-])(?<east>[0-9]{1,2})(?::?(?<east>[0-9]{2})){0,2}"
+    private const string TimePattern = @"(?<hour>[0-9]{1,2}):(?<minute>[0-9]{1,2})(?::(?<second>[0-9]{1,2}(?:\.[0-9]*)?))?(?:\s*(?<half>[ap])m\b)?";
+    private const string ZonePattern = @"(?:\s*(?:(?<sign>[+-])(?<east>[0-9]{1,2})(?::?(?<east>[0-9]{2})){0,2}"
         + "|(?!(?:bc|ad)$)(?<zone>[a-z][a-z0-9_/+:-]*)))?";
 
-    private const string Calendar = @"(?:(?<year>[0-9]{3,7})[-/.](?<month>[0-9]{1,2}|[a-z]{3,9})[-/.](?<day>[0-9]{1,2})"
+    private const string DatePattern = @"(?:(?<year>[0-9]{3,7})[-/.](?<month>[0-9]{1,2}|[a-z]{3,9})[-/.](?<day>[0-9]{1,2})"
         + @"|(?<year>[0-9]{4})(?<month>[0-9]{2})(?<day>[0-9]{2})"
         + @"|(?<month>[0-9]{1,2})[-/.](?<day>[0-9]{1,2})[-/.](?<year>[0-9]{4})(?<ambiguous>)"
         + @"|(?<month>[a-z]{3,9})[- ](?<day>[0-9]{1,2}),?[- ](?<year>[0-9]{4})"
         + @"|(?<day>[0-9]{1,2})[- ](?<month>[a-z]{3,9}),?[- ](?<year>[0-9]{4}))";
 
-    public static string OfDate(int days) => PgTimes.IsInfiniteDate(days) ? OfInfinity(days) : WithDate(days, "");
+    public static string FormatDate(int days) => PgTimes.IsInfiniteDate(days) ? FormatInfinity(days) : FormatDateWithTime(days, "");
 
-    public static string OfTime(long micros)
+    public static string FormatTime(long micros)
     {
         var (seconds, fraction) = Math.DivRem(micros, PgTimes.Second);
         var text = string.Create(CultureInfo.InvariantCulture, $"{seconds / 3600:00}:{seconds / 60 % 60:00}:{seconds % 60:00}");
@@ -27,26 +27,26 @@ internal static partial class PgTimeTexts
 
     /// <param name="zone">Null for a timestamp without time zone.</param>
     /// <param name="isIso">Whether it is written as in JSON: with a T, and always with the minutes of the offset.</param>
-    public static string OfTimestamp(long micros, TimeZoneInfo? zone, bool isIso = false)
+    public static string FormatTimestamp(long micros, TimeZoneInfo? zone, bool isIso = false)
     {
         if (PgTimes.IsInfinite(micros))
         {
-            return OfInfinity(micros);
+            return FormatInfinity(micros);
         }
 
         var offset = zone is null ? 0 : PgZones.OffsetAt(micros, zone);
         var local = micros + offset;
         var separator = isIso ? 'T' : ' ';
-        var offsetText = zone is null ? "" : OfOffset(offset, isIso);
-        return WithDate(PgTimes.DateOf(local), $"{separator}{OfTime(PgTimes.TimeOf(local))}{offsetText}");
+        var offsetText = zone is null ? "" : FormatOffset(offset, isIso);
+        return FormatDateWithTime(PgTimes.DateOf(local), $"{separator}{FormatTime(PgTimes.TimeOf(local))}{offsetText}");
     }
 
-    public static string OfOffset(long offset, bool hasMinutes = false)
+    public static string FormatOffset(long offset, bool hasMinutes = false)
     {
         var sign = offset < 0 ? "-" : "+";
         var showsMinutes = hasMinutes || offset % PgTimes.Hour != 0;
         var length = showsMinutes ? "hh:mm".Length : "hh".Length;
-        return sign + OfTime(Math.Abs(offset))[..length];
+        return sign + FormatTime(Math.Abs(offset))[..length];
     }
 
     /// <summary>Reads a date, a time or a timestamp. Parts that the type lacks are ignored.</summary>
@@ -55,7 +55,7 @@ internal static partial class PgTimeTexts
     {
         var trimmed = text.Trim();
         var zone = context.Session.Zone;
-        if (Special(trimmed.ToLowerInvariant(), type, context) is { } special)
+        if (TryParseSpecialValue(trimmed.ToLowerInvariant(), type, context) is { } special)
         {
             return special;
         }
@@ -69,10 +69,10 @@ internal static partial class PgTimeTexts
         var lacksRequiredTime = type == SqlType.Time && !parts.Groups["hour"].Success;
         if (!parts.Success || lacksRequiredTime)
         {
-            throw Invalid(text, type);
+            throw CreateSyntaxError(text, type);
         }
 
-        var hasYearZero = parts.Groups["year"].Success && Number(parts, "year") == 0;
+        var hasYearZero = parts.Groups["year"].Success && GetNumberOrZero(parts, "year") == 0;
         if (!TryReadTimeOfDay(parts, out var time) || hasYearZero)
         {
             throw SqlError.Of(SqlError.DatetimeFieldOverflow, $"\"{text}\" names a date or time that does not exist");
@@ -80,15 +80,15 @@ internal static partial class PgTimeTexts
 
         if (parts.Groups["zone"].Success)
         {
-            zone = ZoneOf(parts.Groups["zone"].Value, text, type);
+            zone = ParseZone(parts.Groups["zone"].Value, text, type);
         }
 
         if (type == SqlType.Time)
         {
-            return PgTimes.Time(time);
+            return PgTimes.BoxTime(time);
         }
 
-        var days = ReadDate(parts, context) ?? throw Invalid(text, type);
+        var days = ReadDate(parts, context) ?? throw CreateSyntaxError(text, type);
         if (type == SqlType.Date)
         {
             return days;
@@ -97,14 +97,14 @@ internal static partial class PgTimeTexts
         var local = (days * PgTimes.Day) + time;
         if (type != PgTypes.TimestampTz)
         {
-            return PgTimes.Timestamp(local);
+            return PgTimes.BoxTimestamp(local);
         }
 
-        return PgTimes.Timestamp(ConvertToUtc(local, parts, zone, text));
+        return PgTimes.BoxTimestamp(ConvertToUtc(local, parts, zone, text));
     }
 
     /// <summary>The number of the month with this English name or its first three letters; -1 if there is none.</summary>
-    public static int MonthOf(string name)
+    public static int FindMonthByName(string name)
     {
         var index = Array.FindIndex(
             DateTimeFormatInfo.InvariantInfo.MonthNames,
@@ -115,8 +115,8 @@ internal static partial class PgTimeTexts
     /// <returns>False if a field is out of range.</returns>
     private static bool TryReadTimeOfDay(Match parts, out long micros)
     {
-        var hour = Number(parts, "hour");
-        var minute = Number(parts, "minute");
+        var hour = GetNumberOrZero(parts, "hour");
+        var minute = GetNumberOrZero(parts, "minute");
         var secondGroup = parts.Groups["second"];
         var second = secondGroup.Success ? double.Parse(secondGroup.ValueSpan, CultureInfo.InvariantCulture) : 0;
         var meridiem = parts.Groups["half"].Value.ToLowerInvariant();
@@ -139,9 +139,9 @@ internal static partial class PgTimeTexts
     private static int? ReadDate(Match parts, PgContext context)
     {
         var monthText = parts.Groups["month"].Value;
-        var month = char.IsAsciiDigit(monthText[0]) ? Number(parts, "month") : MonthOf(monthText);
-        var year = parts.Groups["bc"].Success ? 1 - Number(parts, "year") : Number(parts, "year");
-        var day = Number(parts, "day");
+        var month = char.IsAsciiDigit(monthText[0]) ? GetNumberOrZero(parts, "month") : FindMonthByName(monthText);
+        var year = parts.Groups["bc"].Success ? 1 - GetNumberOrZero(parts, "year") : GetNumberOrZero(parts, "year");
+        var day = GetNumberOrZero(parts, "day");
         if (parts.Groups["ambiguous"].Success && context.Session.Styles.IsDayFirst)
         {
             (day, month) = (month, day);
@@ -168,21 +168,21 @@ internal static partial class PgTimeTexts
         };
     }
 
-    private static string OfInfinity(long value) => value > 0 ? "infinity" : "-infinity";
+    private static string FormatInfinity(long value) => value > 0 ? "infinity" : "-infinity";
 
-    private static TimeZoneInfo ZoneOf(string name, string text, SqlType type)
+    private static TimeZoneInfo ParseZone(string name, string text, SqlType type)
     {
         try
         {
-            return PgZones.OfTime(name);
+            return PgZones.FindPreferringAbbreviation(name);
         }
         catch (SqlException) when (!name.Contains('/', StringComparison.Ordinal))
         {
-            throw Invalid(text, type);
+            throw CreateSyntaxError(text, type);
         }
     }
 
-    private static object? Special(string word, SqlType type, PgContext context)
+    private static object? TryParseSpecialValue(string word, SqlType type, PgContext context)
     {
         var isFixed = word is "epoch" or "infinity" or "+infinity" or "-infinity";
         var isRelative = word is "now" or "today" or "tomorrow" or "yesterday";
@@ -211,38 +211,38 @@ internal static partial class PgTimeTexts
 
         if (type == SqlType.Time)
         {
-            return PgTimes.Time(PgTimes.TimeOf(local));
+            return PgTimes.BoxTime(PgTimes.TimeOf(local));
         }
 
         if (type == SqlType.Timestamp || word == "epoch")
         {
-            return PgTimes.Timestamp(local);
+            return PgTimes.BoxTimestamp(local);
         }
 
         var utc = word == "now" ? now : PgZones.ToUtc(local, context.Session.Zone);
-        return PgTimes.Timestamp(utc);
+        return PgTimes.BoxTimestamp(utc);
     }
 
-    private static string WithDate(int days, string time)
+    private static string FormatDateWithTime(int days, string time)
     {
-        var (year, month, day) = PgTimes.PartsOf(days);
+        var (year, month, day) = PgTimes.SplitDate(days);
         var yearOfEra = year > 0 ? year : 1 - year;
         var era = year > 0 ? "" : " BC";
         return string.Create(CultureInfo.InvariantCulture, $"{yearOfEra:0000}-{month:00}-{day:00}{time}{era}");
     }
 
-    private static int Number(Match parts, string name) =>
+    private static int GetNumberOrZero(Match parts, string name) =>
         parts.Groups[name].Success ? int.Parse(parts.Groups[name].ValueSpan, CultureInfo.InvariantCulture) : 0;
 
-    private static SqlException Invalid(string text, SqlType type)
+    private static SqlException CreateSyntaxError(string text, SqlType type)
     {
         var typeName = type == PgTypes.TimestampTz ? PgTypes.Display(type) : PgTypes.NameOf(type);
         return SqlError.Of(SqlError.InvalidDatetimeFormat, $"invalid input syntax for type {typeName}: \"{text}\"");
     }
 
-    [GeneratedRegex($@"^{Calendar}(?:\s+(?<bc>bc))?(?:(?:t|\s+){Clock})?{Zone}(?:\s+(?:(?<bc>bc)|ad))?$", RegexOptions.IgnoreCase)]
+    [GeneratedRegex($@"^{DatePattern}(?:\s+(?<bc>bc))?(?:(?:t|\s+){TimePattern})?{ZonePattern}(?:\s+(?:(?<bc>bc)|ad))?$", RegexOptions.IgnoreCase)]
     private static partial Regex Timestamp();
 
-    [GeneratedRegex($"^{Clock}{Zone}$", RegexOptions.IgnoreCase)]
+    [GeneratedRegex($"^{TimePattern}{ZonePattern}$", RegexOptions.IgnoreCase)]
     private static partial Regex Time();
 }

@@ -35,11 +35,11 @@ internal static class PgTimes
         _ => ConvertTimestampToMicros((long)value),
     };
 
-    public static object Timestamp(long micros) => IsInfinite(micros) ? micros : Timestamp((Int128)micros);
+    public static object BoxTimestamp(long micros) => IsInfinite(micros) ? micros : BoxTimestamp((Int128)micros);
 
-    public static object Time(long micros) => micros % 1000 == 0 ? (int)(micros / 1000) : new PreciseTime(micros);
+    public static object BoxTime(long micros) => micros % 1000 == 0 ? (int)(micros / 1000) : new PreciseTime(micros);
 
-    public static object Timestamp(DateTimeOffset time) => Timestamp((time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
+    public static object Timestamp(DateTimeOffset time) => BoxTimestamp((time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
 
     public static bool IsInfinite(long micros) => micros is long.MaxValue or long.MinValue;
 
@@ -50,7 +50,7 @@ internal static class PgTimes
     {
         int.MaxValue => long.MaxValue,
         int.MinValue => long.MinValue,
-        _ => Date(days) * Day,
+        _ => CheckDateRange(days) * Day,
     };
 
     public static int DateOf(long micros) => micros switch
@@ -62,11 +62,11 @@ internal static class PgTimes
 
     public static long TimeOf(long micros) => Modulo(micros, Day);
 
-    public static int Date(long days)
+    public static int CheckDateRange(long days)
     {
         if (days is < FirstDay or >= LastDay)
         {
-            throw OutOfRange("date");
+            throw CreateOutOfRangeError("date");
         }
 
         return (int)days;
@@ -81,34 +81,34 @@ internal static class PgTimes
     /// <summary>0 for Sunday.</summary>
     public static int WeekdayOf(int days) => (int)Modulo(days + 4L, 7);
 
-    public static (int Year, int Month, int Day) PartsOf(int days)
+    public static (int Year, int Month, int Day) SplitDate(int days)
     {
         var (eras, rest) = Math.DivRem(days, EraDays);
-        var date = Values.DateOf(rest);
+        var date = Values.FromEpochDays(rest);
         return (date.Year + (eras * EraYears), date.Month, date.Day);
     }
 
     /// <summary>The year and week of ISO 8601. A week belongs to the year of its Thursday.</summary>
-    public static (int Year, int Week) WeekOf(int days)
+    public static (int Year, int Week) GetIsoWeek(int days)
     {
         var daysSinceMonday = (WeekdayOf(days) + 6) % 7;
         var thursday = days - daysSinceMonday + 3;
-        var year = PartsOf(thursday).Year;
+        var year = SplitDate(thursday).Year;
         return (year, ((thursday - DateOf(year, 1, 1)) / 7) + 1);
     }
 
-    public static int DaysIn(long year, int month) => DateTime.DaysInMonth(2000 + (int)Modulo(year, EraYears), month);
+    public static int GetDaysInMonth(long year, int month) => DateTime.DaysInMonth(2000 + (int)Modulo(year, EraYears), month);
 
     /// <exception cref="SqlException">There is no such day.</exception>
     public static int DateOf(long year, int month, int day)
     {
-        if (month is < 1 or > 12 || day < 1 || day > DaysIn(year, month))
+        if (month is < 1 or > 12 || day < 1 || day > GetDaysInMonth(year, month))
         {
             throw SqlError.Of(SqlError.DatetimeFieldOverflow, $"the calendar has no day {year}-{month:00}-{day:00}");
         }
 
         var (eras, rest) = Math.DivRem(year - 2000, EraYears);
-        return Date((eras * EraDays) + (new DateTime(2000 + (int)rest, month, day) - DateTime.UnixEpoch).Days);
+        return CheckDateRange((eras * EraDays) + (new DateTime(2000 + (int)rest, month, day) - DateTime.UnixEpoch).Days);
     }
 
     /// <summary>Adds months, then days, then the time. Months and days keep the time of day that a zone's clocks show.</summary>
@@ -124,43 +124,43 @@ internal static class PgTimes
         if (interval.Months != 0 || interval.Days != 0)
         {
             var local = zone is null ? micros : PgZones.ToLocal(micros, zone);
-            var (year, month, day) = PartsOf(DateOf(local));
+            var (year, month, day) = SplitDate(DateOf(local));
             var months = (year * 12L) + month - 1 + interval.Months;
             var newYear = (months - Modulo(months, 12)) / 12;
             var newMonth = (int)Modulo(months, 12) + 1;
-            var newDay = Math.Min(day, DaysIn(newYear, newMonth));
-            var newDate = Date((long)DateOf(newYear, newMonth, newDay) + interval.Days);
+            var newDay = Math.Min(day, GetDaysInMonth(newYear, newMonth));
+            var newDate = CheckDateRange((long)DateOf(newYear, newMonth, newDay) + interval.Days);
             local = (newDate * Day) + TimeOf(local);
             micros = zone is null ? local : PgZones.ToUtc(local, zone);
         }
 
-        return Timestamp((Int128)micros + interval.Micros);
+        return BoxTimestamp((Int128)micros + interval.Micros);
     }
 
     /// <summary>Rounds to a number of digits of the second.</summary>
     public static long Round(long micros, int digits)
     {
-        var unit = (long)Decimals.Power(6 - digits);
+        var unit = (long)Decimals.PowerOfTen(6 - digits);
         return IsInfinite(micros) ? micros : checked((long)Decimals.Divide(micros, unit, Rounding.HalfAway) * unit);
     }
 
-    public static SqlException OutOfRange(string type) => SqlError.Of(SqlError.DatetimeFieldOverflow, $"{type} out of range");
+    public static SqlException CreateOutOfRangeError(string type) => SqlError.Of(SqlError.DatetimeFieldOverflow, $"{type} out of range");
 
     private static long ConvertTimestampToMicros(long ms)
     {
         if (ms is <= -MaxTimestampMs or >= MaxTimestampMs)
         {
-            throw OutOfRange("timestamp");
+            throw CreateOutOfRangeError("timestamp");
         }
 
         return ms * 1000;
     }
 
-    private static object Timestamp(Int128 micros)
+    private static object BoxTimestamp(Int128 micros)
     {
         if (micros < FirstDay * Day || micros >= LastDay * Day)
         {
-            throw OutOfRange("timestamp");
+            throw CreateOutOfRangeError("timestamp");
         }
 
         var (ms, remainder) = Math.DivRem((long)micros, 1000);

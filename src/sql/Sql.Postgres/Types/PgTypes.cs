@@ -43,7 +43,7 @@ internal static class PgTypes
     ];
 
     /// <summary>The names of each type: first its name in the catalogue, then its name in messages if that differs, then aliases.</summary>
-    private static readonly (SqlType Type, string[] Names)[] All =
+    private static readonly (SqlType Type, string[] Names)[] NamesByType =
     [
         (SqlType.Boolean, ["bool", "boolean"]), (Smallint, ["int2", "smallint"]), (SqlType.Integer, ["int4", "integer", "int"]),
         (SqlType.Bigint, ["int8", "bigint"]), (Real, ["float4", "real"]), (SqlType.Double, ["float8", "double precision", "float"]),
@@ -66,14 +66,14 @@ internal static class PgTypes
             return Find(name[1..]) is { } item ? new ArrayType(item) : null;
         }
 
-        return Array.Find(All, entry => entry.Names.Contains(name)).Type;
+        return Array.Find(NamesByType, entry => entry.Names.Contains(name)).Type;
     }
 
     /// <summary>The name in the catalogue, such as <c>int4</c> or <c>_text</c>.</summary>
     public static string NameOf(SqlType type) => type switch
     {
         ArrayType array when !IsShownAsJson(array) => $"_{NameOf(array.Item)}",
-        _ => NamesOf(type)[0],
+        _ => GetNames(type)[0],
     };
 
     /// <summary>The name in messages, such as <c>integer</c> or <c>text[]</c>.</summary>
@@ -81,7 +81,7 @@ internal static class PgTypes
     {
         null => "unknown",
         ArrayType array when !IsShownAsJson(array) => $"{Display(array.Item)}[]",
-        _ => NamesOf(type).Take(2).Last(),
+        _ => GetNames(type).Take(2).Last(),
     };
 
     /// <summary>Whether PostgreSQL has no such type. Its arrays are rectangular, so arrays of arrays are among these.</summary>
@@ -132,18 +132,18 @@ internal static class PgTypes
     public static int FirstIndexOf(SqlType? type) => type == Int2Vector || type == OidVector ? 0 : 1;
 
     /// <summary>The type without limits on digits. A literal or parameter keeps all its digits beside a column that has fewer.</summary>
-    public static SqlType Unlimited(SqlType type) => type switch
+    public static SqlType WithoutLimits(SqlType type) => type switch
     {
         DecimalType => Numeric,
         _ when IsShownAsJson(type) => Jsonb,
-        ArrayType array => new ArrayType(Unlimited(array.Item)),
+        ArrayType array => new ArrayType(WithoutLimits(array.Item)),
         _ => type,
     };
 
-    private static string[] NamesOf(SqlType type)
+    private static string[] GetNames(SqlType type)
     {
-        var unlimited = Unlimited(type);
-        return Array.Find(All, entry => entry.Type == unlimited).Names ?? [$"{type}"];
+        var unlimited = WithoutLimits(type);
+        return Array.Find(NamesByType, entry => entry.Type == unlimited).Names ?? [$"{type}"];
     }
 
     private sealed record Own(string TypeName) : SqlType

@@ -19,16 +19,16 @@ internal static partial class PgZones
         .Select(text => text.Split('='))
         .ToDictionary(items => items[0], items => int.Parse(items[1], CultureInfo.InvariantCulture), StringComparer.OrdinalIgnoreCase);
 
-    private static readonly Cache<TimeZoneInfo?> Known = new(Load);
+    private static readonly Cache<TimeZoneInfo?> ZoneCache = new(LoadZone);
 
     /// <summary>Finds the zone of a session. As in POSIX, <c>UTC+2</c> and <c>+02:00</c> are west of Greenwich.</summary>
     /// <exception cref="SqlException">There is no such zone.</exception>
-    public static TimeZoneInfo Find(string name) => Known.Get(name) ?? OfAbbreviation(name)
+    public static TimeZoneInfo Find(string name) => ZoneCache.Get(name) ?? FindByAbbreviation(name)
         ?? throw SqlError.Of(SqlError.InvalidParameterValue, $"time zone \"{name}\" not recognized");
 
     /// <summary>The value of the setting <c>TimeZone</c>. A number of hours and <c>interval '…'</c> count east of Greenwich.</summary>
     /// <exception cref="SqlException">There is no such zone.</exception>
-    public static string NameOfSetting(string value)
+    public static string NormalizeSetting(string value)
     {
         if (TryParseOffset(value) is { } offset)
         {
@@ -41,7 +41,7 @@ internal static partial class PgZones
     }
 
     /// <summary>Finds a zone that stands beside a time. There, CET is an offset and has no summer time.</summary>
-    public static TimeZoneInfo OfTime(string name) => OfAbbreviation(name) ?? Find(name);
+    public static TimeZoneInfo FindPreferringAbbreviation(string name) => FindByAbbreviation(name) ?? Find(name);
 
     /// <summary>The microseconds by which a zone's clocks are ahead of UTC at an instant.</summary>
     public static long OffsetAt(long utc, TimeZoneInfo zone)
@@ -97,27 +97,27 @@ internal static partial class PgZones
             throw SqlError.Of(SqlError.InvalidParameterValue, $"the offset of a time zone has only hours and minutes, and not {offset}");
         }
 
-        var isoOffset = PgTimeTexts.OfOffset(offset.Micros);
+        var isoOffset = PgTimeTexts.FormatOffset(offset.Micros);
         var posixSign = offset.Micros < 0 ? '+' : '-';
         return $"<{isoOffset}>{posixSign}{isoOffset[1..]}";
     }
 
-    private static TimeZoneInfo? OfAbbreviation(string name) => Abbreviations.TryGetValue(name, out var minutes) ? Fixed(name, minutes) : null;
+    private static TimeZoneInfo? FindByAbbreviation(string name) => Abbreviations.TryGetValue(name, out var minutes) ? CreateFixedOffsetZone(name, minutes) : null;
 
-    private static TimeZoneInfo? Fixed(string name, int minutes) => Math.Abs(minutes) switch
+    private static TimeZoneInfo? CreateFixedOffsetZone(string name, int minutes) => Math.Abs(minutes) switch
     {
         0 => TimeZoneInfo.Utc,
         <= MaxOffsetMinutes => TimeZoneInfo.CreateCustomTimeZone(name, TimeSpan.FromMinutes(minutes), name, name),
         _ => null,
     };
 
-    private static TimeZoneInfo? Load(string name)
+    private static TimeZoneInfo? LoadZone(string name)
     {
         if (Posix().Match(name) is { Success: true, Groups: var parts })
         {
             var minutes = (int.Parse(parts[2].ValueSpan, CultureInfo.InvariantCulture) * 60)
                 + int.Parse("0" + parts[3], CultureInfo.InvariantCulture);
-            return Fixed(name, parts[1].Value == "-" ? minutes : -minutes);
+            return CreateFixedOffsetZone(name, parts[1].Value == "-" ? minutes : -minutes);
         }
 
         // WET is also the name of a zone that has summer time.

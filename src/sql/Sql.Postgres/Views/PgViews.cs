@@ -18,9 +18,9 @@ internal sealed class PgViews(PgContext context) : IViewDialect
     private const long MsPerHour = 3_600_000;
 
     /// <summary>An upper bound for the difference between two time zones, and for the length of a day with a DST change.</summary>
-    private const long ZoneMs = 26 * MsPerHour;
+    private const long ZoneMarginMs = 26 * MsPerHour;
 
-    private static readonly FrozenSet<string> Volatile = ("NOW TRANSACTION_TIMESTAMP STATEMENT_TIMESTAMP CLOCK_TIMESTAMP TIMEOFDAY LOCALTIME "
+    private static readonly FrozenSet<string> VolatileFunctions = ("NOW TRANSACTION_TIMESTAMP STATEMENT_TIMESTAMP CLOCK_TIMESTAMP TIMEOFDAY LOCALTIME "
         + "LOCALTIMESTAMP GEN_RANDOM_UUID USER SESSION_USER SYSTEM_USER SET_CONFIG VERSION").Split(' ').ToFrozenSet();
 
     private static readonly string[] VolatilePrefixes = ["CURRENT_", "PG_", "HAS_", "TXID_", "INET_", "TO_REG", "RANDOM"];
@@ -58,14 +58,14 @@ internal sealed class PgViews(PgContext context) : IViewDialect
     public long MillisecondsOf(object time) => time switch
     {
         PreciseTime precise => (precise.Micros / 1000) + 1,
-        int days => Values.MsOf(days),
+        int days => Values.DaysToMs(days),
         _ => Math.Clamp((long)time, long.MinValue / 2, long.MaxValue / 2),
     };
 
     public bool IsVolatile(Call call)
     {
         // With one argument, age() counts from the current date.
-        if (Volatile.Contains(call.Name) || call is { Name: "AGE", Arguments.Count: 1 })
+        if (VolatileFunctions.Contains(call.Name) || call is { Name: "AGE", Arguments.Count: 1 })
         {
             return true;
         }
@@ -80,14 +80,14 @@ internal sealed class PgViews(PgContext context) : IViewDialect
     public (Expression Time, long EarlierMs)? FindShift(Expression expression, Scope scope)
     {
         var compiler = new PgCompiler(scope, context);
-        var zoneMs = context.Session.Zone.HasSameRules(TimeZoneInfo.Utc) ? 0 : ZoneMs;
+        var zoneMs = context.Session.Zone.HasSameRules(TimeZoneInfo.Utc) ? 0 : ZoneMarginMs;
         CheckRoundingCalls(expression, compiler);
         switch (expression)
         {
             case Call { Name: "DATE_BIN", Arguments: [var stride, var time, _] } when IsTimestamp(time, compiler):
-                return FindConstantInterval(stride, compiler) is { } size ? (time, LongestMs(size) + zoneMs) : null;
+                return FindConstantInterval(stride, compiler) is { } size ? (time, GetMaxDurationMs(size) + zoneMs) : null;
             case Call { Name: "DATE_TRUNC", Arguments: [Literal { Value: string unit }, var time] } when IsTimestamp(time, compiler):
-                return LongestMs(unit) is { } unitMs ? (time, unitMs + zoneMs) : null;
+                return GetMaxDurationMs(unit) is { } unitMs ? (time, unitMs + zoneMs) : null;
             case Call { Name: "GENERATE_SERIES", Arguments: [var first, _, var step] } when IsTimestamp(first, compiler):
                 var isAscending = FindConstantInterval(step, compiler) is { } interval && interval.Span >= 0;
                 return isAscending ? (first, 0) : null;
@@ -102,7 +102,7 @@ internal sealed class PgViews(PgContext context) : IViewDialect
 
     public bool IsSet(Call call) => PgFunctions.All.IsTable(call.Name);
 
-    public Compiled CompileSet(Call call, Scope scope, FunctionCatalog functions) => new PgCompiler(scope, context, functions).Table(call);
+    public Compiled CompileSet(Call call, Scope scope, FunctionCatalog functions) => new PgCompiler(scope, context, functions).CompileTableFunction(call);
 
     public RunningAggregate? FindRunning(Call call, Aggregation aggregation, AggregateSlot slot)
     {
@@ -163,7 +163,7 @@ internal sealed class PgViews(PgContext context) : IViewDialect
             return null;
         }
 
-        var interval = compiler.Cast(compiled, PgTypes.Interval);
+        var interval = compiler.CastTo(compiled, PgTypes.Interval);
         return interval.IsConstant ? interval.Evaluate([]) as Interval : null;
     }
 
@@ -213,13 +213,13 @@ internal sealed class PgViews(PgContext context) : IViewDialect
 
         // Only months and days depend on the time zone.
         var marginMs = interval is { Months: 0, Days: 0 } ? 0 : zoneMs;
-        return (shift.Left, LongestMs(subtracted) + marginMs);
+        return (shift.Left, GetMaxDurationMs(subtracted) + marginMs);
     }
 
     private static bool IsOrdered(SqlType? type) => type is not (null or MapType or StructType or ArrayType);
 
     /// <summary>The most that an interval can move a time forward. A month has 28 to 31 days.</summary>
-    private static long LongestMs(Interval span)
+    private static long GetMaxDurationMs(Interval span)
     {
         var daysPerMonth = span.Months > 0 ? 31 : 28;
         var days = ((long)span.Months * daysPerMonth) + span.Days;
@@ -232,10 +232,10 @@ internal sealed class PgViews(PgContext context) : IViewDialect
         return (days * Values.MsPerDay) + timeMs;
     }
 
-    private static long? LongestMs(string unit) => Interval.UnitOf(unit) switch
+    private static long? GetMaxDurationMs(string unit) => Interval.NormalizeUnit(unit) switch
     {
-        "second" or "minute" or "hour" or "day" or "week" or "month" or "year" => LongestMs(Interval.Parse($"1 {unit}")),
-        "quarter" => LongestMs(new Interval(3, 0, 0)),
+        "second" or "minute" or "hour" or "day" or "week" or "month" or "year" => GetMaxDurationMs(Interval.Parse($"1 {unit}")),
+        "quarter" => GetMaxDurationMs(new Interval(3, 0, 0)),
         _ => null,
     };
 }

@@ -13,27 +13,27 @@ namespace Milena.Sql.Postgres.Views;
 /// <remarks>A running total continues from the previous row's value, so it reads no earlier rows than its peers.</remarks>
 internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgContext context, FunctionCatalog functions, Run run)
 {
-    private static readonly RowReach<object?[]> All = (_, _, _) => true;
-    private static readonly ColumnReference Before = new(null, "before"), Own = new(null, "own");
+    private static readonly RowReach<object?[]> WholePartition = (_, _, _) => true;
+    private static readonly ColumnReference PreviousTotal = new(null, "before"), OwnTotal = new(null, "own");
 
     private readonly PgCompiler _compiler = new(scope, context, functions);
 
     private RowReach<object?[]> Peers => (row, other, _) => order.Compare(row, other) == 0;
 
-    public IEnumerable<WindowStep> Plan(IReadOnlyList<Call> calls) => calls.Index().GroupBy(call => IsRunning(call.Item))
-        .Select(group => group.Key ? Running([.. group]) : Framed([.. group]));
+    public IEnumerable<WindowStep> Plan(IReadOnlyList<Call> calls) => calls.Index().GroupBy(call => IsRunningTotal(call.Item))
+        .Select(group => group.Key ? PlanRunningStep([.. group]) : PlanFramedStep([.. group]));
 
-    private static RowReach<object?[]>? Any(IEnumerable<RowReach<object?[]>?> reaches) => reaches.OfType<RowReach<object?[]>>().ToList() switch
+    private static RowReach<object?[]>? CombineReaches(IEnumerable<RowReach<object?[]>?> reaches) => reaches.OfType<RowReach<object?[]>>().ToList() switch
     {
         [] => null,
-        var all when all.Contains(All) => All,
+        var all when all.Contains(WholePartition) => WholePartition,
         [var only] => only,
         var all => (row, other, distance) => all.Exists(reach => reach(row, other, distance)),
     };
 
-    private static Expression Sum(Expression left, Expression right) => new Call("COALESCE", [new Binary("+", left, right), left, right]);
+    private static Expression AddIgnoringNulls(Expression left, Expression right) => new Call("COALESCE", [new Binary("+", left, right), left, right]);
 
-    private bool IsRunning(Call call)
+    private bool IsRunningTotal(Call call)
     {
         if (call.Name is "ROW_NUMBER" or "RANK" or "DENSE_RANK")
         {
@@ -55,24 +55,24 @@ internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgC
         };
     }
 
-    private WindowFunction Compile(Call call) => WindowFunctions.Of(call, scope, context, functions, run);
+    private WindowFunction Compile(Call call) => WindowFunctions.Compile(call, scope, context, functions, run);
 
-    private WindowStep Framed(List<(int Index, Call Call)> calls)
+    private WindowStep PlanFramedStep(List<(int Index, Call Call)> calls)
     {
         var compiled = calls.ConvertAll(call => Compile(call.Call));
-        var preceding = Any(calls.Select(call => Reach(call.Call, direction: -1)));
-        var following = Any(calls.Select(call => Reach(call.Call, direction: 1)));
-        var window = new RowWindow<object?[], object?[]>(order, (rows, _) => Evaluate(compiled, rows))
+        var preceding = CombineReaches(calls.Select(call => GetReach(call.Call, direction: -1)));
+        var following = CombineReaches(calls.Select(call => GetReach(call.Call, direction: 1)));
+        var window = new RowWindow<object?[], object?[]>(order, (rows, _) => EvaluateFunctions(compiled, rows))
         {
             Preceding = preceding,
             Following = following,
         };
         return new WindowStep(
-            [.. calls.Zip(compiled, (call, function) => (call.Index, function.Type))], window, value => value, preceding == All || following == All);
+            [.. calls.Zip(compiled, (call, function) => (call.Index, function.Type))], window, value => value, preceding == WholePartition || following == WholePartition);
     }
 
     /// <summary>A value has the row's number, and then the totals: one for each call, and a sum and a count for an average.</summary>
-    private WindowStep Running(List<(int Index, Call Call)> calls)
+    private WindowStep PlanRunningStep(List<(int Index, Call Call)> calls)
     {
         List<Call> totals =
         [
@@ -80,7 +80,7 @@ internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgC
             .. calls.SelectMany(call => SplitIntoTotals(call.Call)),
         ];
         var compiled = totals.ConvertAll(Compile);
-        var continuations = totals.Zip(compiled, (call, function) => Continuation(call, function.Type)).ToList();
+        var continuations = totals.Zip(compiled, (call, function) => CompileContinuation(call, function.Type)).ToList();
         var results = CompileResults(calls.Select(call => call.Call), compiled);
         var needsPeers = calls.Exists(call => DependsOnPeers(call.Call));
         var window = new RowWindow<object?[], object?[]>(order, EvaluateTotals)
@@ -96,7 +96,7 @@ internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgC
 
         List<object?[]> EvaluateTotals(IReadOnlyList<object?[]> rows, object?[]? previous)
         {
-            var values = Evaluate(compiled, rows);
+            var values = EvaluateFunctions(compiled, rows);
             return previous is null ? values : values.ConvertAll(value => ContinueTotals(previous, value));
         }
 
@@ -149,40 +149,40 @@ internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgC
     }
 
     /// <summary>Combines the total of all earlier rows with the total of the recomputed rows.</summary>
-    private Compiled Continuation(Call call, SqlType type)
+    private Compiled CompileContinuation(Call call, SqlType type)
     {
-        var operands = new Scope([new(null, Before.Name, type), new(null, Own.Name, type)]);
+        var operands = new Scope([new(null, PreviousTotal.Name, type), new(null, OwnTotal.Name, type)]);
         var combination = call.Name switch
         {
-            "MIN" => new Call("LEAST", [Before, Own]),
-            "MAX" => new Call("GREATEST", [Before, Own]),
-            "FIRST_VALUE" => Before,
-            _ => Sum(Before, Own),
+            "MIN" => new Call("LEAST", [PreviousTotal, OwnTotal]),
+            "MAX" => new Call("GREATEST", [PreviousTotal, OwnTotal]),
+            "FIRST_VALUE" => PreviousTotal,
+            _ => AddIgnoringNulls(PreviousTotal, OwnTotal),
         };
         return new PgCompiler(operands, context).Compile(combination);
     }
 
     /// <summary>Which rows on one side of a row its result depends on; null for none.</summary>
     /// <param name="direction">-1 for earlier rows, 1 for later ones.</param>
-    private RowReach<object?[]>? Reach(Call call, int direction)
+    private RowReach<object?[]>? GetReach(Call call, int direction)
     {
         if (call.Name is "LAG" or "LEAD")
         {
-            var steps = call.Arguments.Count > 1 ? RowsOf(call.Arguments[1]) : 1;
+            var steps = call.Arguments.Count > 1 ? TryEvaluateRowCount(call.Arguments[1]) : 1;
             var callDirection = call.Name == "LAG" ? -1 : 1;
-            return steps is null ? All : Within(steps.Value * direction * callDirection);
+            return steps is null ? WholePartition : CreateRowCountReach(steps.Value * direction * callDirection);
         }
 
         if (call.Name is "PERCENT_RANK" or "CUME_DIST" or "NTILE")
         {
-            return All;
+            return WholePartition;
         }
 
         var frame = call.Over!.Frame ?? new Frame(FrameUnit.Range, new(BoundKind.UnboundedPreceding, null), new(BoundKind.CurrentRow, null));
         var bound = direction < 0 ? frame.Start : frame.End;
         if (bound.Kind is BoundKind.UnboundedPreceding or BoundKind.UnboundedFollowing)
         {
-            return All;
+            return WholePartition;
         }
 
         var outwardKind = direction < 0 ? BoundKind.Preceding : BoundKind.Following;
@@ -193,33 +193,33 @@ internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgC
 
         return frame.Unit switch
         {
-            FrameUnit.Rows when RowsOf(bound.Offset!) is { } rows => Within(rows),
-            FrameUnit.Range => InRange(new WindowFrame(call.Over, _compiler), direction),
-            _ => All,
+            FrameUnit.Rows when TryEvaluateRowCount(bound.Offset!) is { } rows => CreateRowCountReach(rows),
+            FrameUnit.Range => CreateRangeReach(new WindowFrame(call.Over, _compiler), direction),
+            _ => WholePartition,
         };
     }
 
-    private static RowReach<object?[]>? Within(long rows) => rows > 0 ? (_, _, distance) => distance <= rows : null;
+    private static RowReach<object?[]>? CreateRowCountReach(long rows) => rows > 0 ? (_, _, distance) => distance <= rows : null;
 
     /// <summary>Tests whether a row's frame contains another row, by evaluating it on a partition of only these two.</summary>
-    private static RowReach<object?[]> InRange(WindowFrame frame, int direction)
+    private static RowReach<object?[]> CreateRangeReach(WindowFrame frame, int direction)
     {
         if (direction < 0)
         {
-            return (row, other, _) => frame.Of(new WindowPartition([other, row], [0, 1, 2]), 1).Start == 0;
+            return (row, other, _) => frame.GetBounds(new WindowPartition([other, row], [0, 1, 2]), 1).Start == 0;
         }
 
-        return (row, other, _) => frame.Of(new WindowPartition([row, other], [0, 1, 2]), 0).End == 2;
+        return (row, other, _) => frame.GetBounds(new WindowPartition([row, other], [0, 1, 2]), 0).End == 2;
     }
 
     /// <returns>Null unless the value is a constant.</returns>
-    private long? RowsOf(Expression value)
+    private long? TryEvaluateRowCount(Expression value)
     {
         var rows = _compiler.Assign(_compiler.Compile(value), SqlType.Bigint);
         return rows.IsConstant ? rows.Evaluate([]) as long? : null;
     }
 
-    private List<object?[]> Evaluate(List<WindowFunction> compiled, IReadOnlyList<object?[]> rows)
+    private List<object?[]> EvaluateFunctions(List<WindowFunction> compiled, IReadOnlyList<object?[]> rows)
     {
         bool IsPeerGroupStart(int index) => index == 0 || order.Compare(rows[index - 1], rows[index]) != 0;
         int[] starts = [.. Enumerable.Range(0, rows.Count).Where(IsPeerGroupStart), rows.Count];

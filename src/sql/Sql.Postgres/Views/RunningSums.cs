@@ -8,7 +8,7 @@ namespace Milena.Sql.Postgres.Views;
 /// <remarks>A sum has the largest scale of its current values, so there is a sum and a count for each scale.</remarks>
 internal sealed class RunningNumericSum(bool isAverage) : RunningAggregate
 {
-    private const int Scale = 0, Count = 1, Sum = 2;
+    private const int ScaleIndex = 0, CountIndex = 1, SumIndex = 2;
 
     public override void Add(ref AggregateCell cell, object?[] arguments, long count, GroupValues values)
     {
@@ -20,17 +20,17 @@ internal sealed class RunningNumericSum(bool isAverage) : RunningAggregate
         cell.Value ??= new List<object?>();
         var parts = (List<object?>)cell.Value;
         var scale = PgNumbers.ScaleOf(value);
-        if (parts.Find(part => (int)((object?[])part!)[Scale]! == scale) is not object?[] subtotal)
+        if (parts.Find(part => (int)((object?[])part!)[ScaleIndex]! == scale) is not object?[] subtotal)
         {
             subtotal = [scale, 0L, 0m];
             parts.Add(subtotal);
         }
 
         var addend = count == 1 ? value : PgNumbers.Multiply(value, (decimal)count);
-        subtotal[Sum] = PgNumbers.Add(subtotal[Sum]!, addend);
-        subtotal[Count] = (long)subtotal[Count]! + count;
+        subtotal[SumIndex] = PgNumbers.Add(subtotal[SumIndex]!, addend);
+        subtotal[CountIndex] = (long)subtotal[CountIndex]! + count;
         cell.Count += count;
-        if (subtotal[Count] is 0L)
+        if (subtotal[CountIndex] is 0L)
         {
             parts.Remove(subtotal);
         }
@@ -44,7 +44,7 @@ internal sealed class RunningNumericSum(bool isAverage) : RunningAggregate
         }
 
         var parts = (List<object?>)cell.Value!;
-        var sum = parts.Select(part => ((object?[])part!)[Sum]!).Aggregate(PgNumbers.Add);
+        var sum = parts.Select(part => ((object?[])part!)[SumIndex]!).Aggregate(PgNumbers.Add);
         return isAverage ? PgNumbers.Divide(sum, cell.Count) : sum;
     }
 }
@@ -59,9 +59,9 @@ internal sealed class RunningFloatSum(bool isAverage, bool isAppendOnly) : Runni
     //   0     significand, as the bytes of a BigInteger
     //   1     exponent
     //   2..4  counts of NaN, +Infinity and -Infinity
-    private const int Digits = 0, Exponent = 1, NotFinite = 2;
+    private const int SignificandIndex = 0, ExponentIndex = 1, NonFiniteCountsIndex = 2;
 
-    private static readonly double[] Special = [double.NaN, double.PositiveInfinity, double.NegativeInfinity];
+    private static readonly double[] NonFiniteValues = [double.NaN, double.PositiveInfinity, double.NegativeInfinity];
 
     public override void Add(ref AggregateCell cell, object?[] arguments, long count, GroupValues values)
     {
@@ -79,10 +79,10 @@ internal sealed class RunningFloatSum(bool isAverage, bool isAppendOnly) : Runni
 
         cell.Value ??= new object?[] { Array.Empty<byte>(), 0, 0L, 0L, 0L };
         var state = (object?[])cell.Value;
-        var kind = Array.IndexOf(Special, value);
+        var kind = Array.IndexOf(NonFiniteValues, value);
         if (kind >= 0)
         {
-            state[NotFinite + kind] = (long)state[NotFinite + kind]! + count;
+            state[NonFiniteCountsIndex + kind] = (long)state[NonFiniteCountsIndex + kind]! + count;
         }
         else if (value != 0)
         {
@@ -97,7 +97,7 @@ internal sealed class RunningFloatSum(bool isAverage, bool isAppendOnly) : Runni
             return null;
         }
 
-        var sum = cell.Value as double? ?? Rounded((object?[])cell.Value!);
+        var sum = cell.Value as double? ?? RoundToDouble((object?[])cell.Value!);
         return isAverage ? sum / cell.Count : sum;
     }
 
@@ -113,18 +113,18 @@ internal sealed class RunningFloatSum(bool isAverage, bool isAppendOnly) : Runni
         }
 
         var exponent = Math.Max(biasedExponent, 1) - ExponentBias;
-        var sumExponent = (int)state[Exponent]!;
+        var sumExponent = (int)state[ExponentIndex]!;
         var commonExponent = Math.Min(exponent, sumExponent);
-        var sum = new BigInteger((byte[])state[Digits]!) << (sumExponent - commonExponent);
+        var sum = new BigInteger((byte[])state[SignificandIndex]!) << (sumExponent - commonExponent);
         var addend = ((BigInteger)significand * Math.Sign(value) * count) << (exponent - commonExponent);
-        state[Digits] = (sum + addend).ToByteArray();
-        state[Exponent] = commonExponent;
+        state[SignificandIndex] = (sum + addend).ToByteArray();
+        state[ExponentIndex] = commonExponent;
     }
 
-    private static double Rounded(object?[] state)
+    private static double RoundToDouble(object?[] state)
     {
         const int KeptBits = 62;
-        var sum = new BigInteger((byte[])state[Digits]!);
+        var sum = new BigInteger((byte[])state[SignificandIndex]!);
         var magnitude = BigInteger.Abs(sum);
         var droppedBits = (int)Math.Max(0, magnitude.GetBitLength() - KeptBits);
         var kept = (long)(magnitude >> droppedBits);
@@ -134,7 +134,7 @@ internal sealed class RunningFloatSum(bool isAverage, bool isAppendOnly) : Runni
             kept |= 1;
         }
 
-        var finite = Math.ScaleB(sum.Sign * (double)kept, (int)state[Exponent]! + droppedBits);
-        return Special.Where((_, kind) => state[NotFinite + kind] is not 0L).Aggregate(finite, (total, value) => total + value);
+        var finite = Math.ScaleB(sum.Sign * (double)kept, (int)state[ExponentIndex]! + droppedBits);
+        return NonFiniteValues.Where((_, kind) => state[NonFiniteCountsIndex + kind] is not 0L).Aggregate(finite, (total, value) => total + value);
     }
 }

@@ -19,7 +19,7 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
     /// <summary>How long a sample serves statements that list the columns of many topics.</summary>
-    private static readonly TimeSpan ListAge = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxSampleAge = TimeSpan.FromMinutes(1);
 
     private static readonly ConsumerOptions Options =
         QueryOptions.Reading with { MaxPartitionBytes = 64 << 10, MaxWait = TimeSpan.FromMilliseconds(20) };
@@ -82,7 +82,7 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
         timeout.CancelAfter(Timeout);
         try
         {
-            await SampleAsync(topicsToSample, timeout.Token);
+            await SampleTopicsAsync(topicsToSample, timeout.Token);
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
@@ -92,13 +92,13 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
         return guesses;
     }
 
-    private static bool IsStale(Sample sample) => sample.Ends.IsEmpty || TimeProvider.System.GetElapsedTime(sample.Taken) > ListAge;
+    private static bool IsStale(Sample sample) => sample.Ends.IsEmpty || TimeProvider.System.GetElapsedTime(sample.Taken) > MaxSampleAge;
 
     /// <summary>A topic that was deleted and created again has another ID, and starts with a new guess.</summary>
     private Sample GetOrCreateSample(string topic, Guid id) =>
         _samples.AddOrUpdate(topic, _ => new Sample(id), (_, existing) => existing.Id == id ? existing : new Sample(id));
 
-    private async Task SampleAsync(Dictionary<string, (Sample Sample, TopicDescription Topic)> topics, CancellationToken cancellation)
+    private async Task SampleTopicsAsync(Dictionary<string, (Sample Sample, TopicDescription Topic)> topics, CancellationToken cancellation)
     {
         // A partition without a leader is left out, so that one such topic does not hide the columns of all others.
         var partitions = topics.Values.SelectMany(entry => entry.Topic.Partitions.Where(partition => partition.Leader is not null)
@@ -108,8 +108,8 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
             return;
         }
 
-        var starts = await OffsetsAsync(partitions, OffsetSpec.Earliest, cancellation);
-        var ends = await OffsetsAsync(partitions, OffsetSpec.Latest, cancellation);
+        var starts = await ListOffsetsAsync(partitions, OffsetSpec.Earliest, cancellation);
+        var ends = await ListOffsetsAsync(partitions, OffsetSpec.Latest, cancellation);
         var allUnread = partitions.Where(partition => starts.ContainsKey(partition) && ends.ContainsKey(partition))
             .Select(partition => (
                 Partition: partition,
@@ -121,11 +121,11 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
             .SelectMany(topic => topic.OrderBy(span => span.Partition.Partition).Take(MaxPartitions))
             .ToList();
         var payloads = new Payloads(schemas);
-        void LearnFromRecord(ConsumedRecord<byte[], byte[]> record) => topics[record.Topic].Sample.Guess.Learn(record.Stored(), payloads);
+        void LearnFromRecord(ConsumedRecord<byte[], byte[]> record) => topics[record.Topic].Sample.Guess.Learn(record.ToStoredRecord(), payloads);
         var heads = unread.Select(span => span with { End = Math.Min(span.End, span.Start + Records) });
         var tails = unread.Select(span => span with { Start = Math.Max(span.Start + Records, span.End - Records) });
-        await ReadAsync(heads, LearnFromRecord, cancellation);
-        await ReadAsync(tails, LearnFromRecord, cancellation);
+        await ReadSpansAsync(heads, LearnFromRecord, cancellation);
+        await ReadSpansAsync(tails, LearnFromRecord, cancellation);
         foreach (var (partition, _, end) in unread)
         {
             topics[partition.Topic].Sample.Ends[partition.Partition] = end;
@@ -138,7 +138,7 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
     }
 
     /// <returns>Nothing for a topic that was deleted meanwhile.</returns>
-    private async Task<Dictionary<TopicPartition, long>> OffsetsAsync(
+    private async Task<Dictionary<TopicPartition, long>> ListOffsetsAsync(
         List<TopicPartition> partitions, OffsetSpec spec, CancellationToken cancellation)
     {
         var found = await client.Admin.ListOffsetsAsync(
@@ -151,7 +151,7 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
         return found.Values.ToDictionary(pair => pair.Key, pair => pair.Value.Offset ?? 0);
     }
 
-    private async Task ReadAsync(
+    private async Task ReadSpansAsync(
         IEnumerable<(TopicPartition Partition, long Start, long End)> spans,
         Action<ConsumedRecord<byte[], byte[]>> onRecord,
         CancellationToken cancellation)

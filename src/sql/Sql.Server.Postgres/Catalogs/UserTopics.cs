@@ -12,20 +12,20 @@ namespace Milena.Sql.Server.Postgres.Catalogs;
 /// <summary>The topics that SHOW TOPICS shows to a user, for one statement in PostgreSQL's dialect.</summary>
 internal sealed class UserTopics(TopicSampler sampler, UserPermissions rights, SqlSettings settings, CancellationToken cancellation) : ICatalogHost
 {
-    private readonly Lazy<Regex> _hidden = new(() => TopicResponses.HiddenBy(settings));
+    private readonly Lazy<Regex> _hiddenTopics = new(() => TopicResponses.CreateHiddenTopicsPattern(settings));
 
     public ISchemaRegistry? Schemas => sampler.Schemas;
 
-    public bool MayRead(string topic) => May(Operation.Read, topic);
+    public bool MayRead(string topic) => IsAllowed(Operation.Read, topic);
 
-    public bool MayWrite(string topic) => May(Operation.Write, topic);
+    public bool MayWrite(string topic) => IsAllowed(Operation.Write, topic);
 
-    public async Task<IReadOnlyList<string>> ListTopicsAsync() => [.. (await sampler.ListAsync(cancellation)).Where(IsShown)];
+    public async Task<IReadOnlyList<string>> ListTopicsAsync() => [.. (await sampler.ListAsync(cancellation)).Where(IsVisible)];
 
     public Task<IReadOnlyDictionary<string, TopicGuess>> GuessAsync(IReadOnlyCollection<string> topics) =>
-        sampler.GuessAsync([.. topics.Where(IsShown)], MayRead, cancellation);
+        sampler.GuessAsync([.. topics.Where(IsVisible)], MayRead, cancellation);
 
-    private bool IsShown(string topic) => rights.MaySee(topic) && !_hidden.Value.IsMatch(topic);
+    private bool IsVisible(string topic) => rights.MaySee(topic) && !_hiddenTopics.Value.IsMatch(topic);
 
-    private bool May(Operation operation, string topic) => rights.Caller?.WouldAllow(operation, Resource.Topic(topic)) != false;
+    private bool IsAllowed(Operation operation, string topic) => rights.Caller?.WouldAllow(operation, Resource.Topic(topic)) != false;
 }

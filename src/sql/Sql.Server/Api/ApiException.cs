@@ -20,7 +20,7 @@ internal sealed class ApiException(int code, string message, Exception? inner = 
     public int Code => code;
 
     /// <summary>The statement that failed; null if the error concerns the whole request.</summary>
-    public string? Statement { get; init => field = value is null ? null : SqlException.Shortened(value); }
+    public string? Statement { get; init => field = value is null ? null : SqlException.TruncateMessage(value); }
 
     /// <summary>The responses to the statements before it, as JSON.</summary>
     public IReadOnlyList<byte[]> Entities { get; init; } = [];

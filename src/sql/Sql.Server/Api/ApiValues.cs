@@ -71,7 +71,7 @@ internal static class ApiValues
     private static object? Read(JsonElement json, SqlType type) => (type, json.ValueKind) switch
     {
         (StructType row, JsonValueKind.Object) =>
-            row.Fields.Select(field => SqlJsonCodec.Find(json, field.Name) is { } value ? Read(value, field.Type) : null).ToArray(),
+            row.Fields.Select(field => SqlJsonCodec.FindProperty(json, field.Name) is { } value ? Read(value, field.Type) : null).ToArray(),
         (ArrayType array, JsonValueKind.Array) => json.EnumerateArray().Select(item => Read(item, array.Item)).ToList(),
         (MapType map, JsonValueKind.Object) =>
             json.EnumerateObject().ToDictionary(entry => Casts.Find(SqlType.String, map.Key)!(entry.Name)!, entry => Read(entry.Value, map.Value)),
@@ -90,7 +90,7 @@ internal static class ApiValues
         }
 
         object number = Decimals.Parse(json.GetRawText());
-        var cast = Casts.Find(Decimals.TypeOf(number), numberType, isExact: true)!;
+        var cast = Casts.Find(Decimals.InferLiteralType(number), numberType, isExact: true)!;
         return cast(number);
     }
 

@@ -22,7 +22,7 @@ internal static class InsertsEndpoint
     private const int MaxLineBytes = 16 << 20;
 
     /// <summary>The maximum number of rows in flight.</summary>
-    private const int MaxWaiting = 1000;
+    private const int MaxRowsInFlight = 1000;
 
     /// <summary>A row in flight exists as a line, as a document and as a record.</summary>
     private const long CopiesOfRow = 3;
@@ -34,9 +34,9 @@ internal static class InsertsEndpoint
         memory.AllowStreamedBody();
         context.Features.Get<IHttpMinRequestBodyDataRateFeature>()?.MinDataRate = null;
         var lines = context.Request.BodyReader;
-        var first = await NextLineAsync(lines, memory, context.RequestAborted)
+        var first = await ReadLineAsync(lines, memory, context.RequestAborted)
             ?? throw new ApiException(ApiException.BadRequest, "The first line must name the target, as in {\"target\":\"orders\"}.");
-        var target = TargetOf(first);
+        var target = ParseTargetName(first);
         var sink = node.Engine.Catalog.Sources.GetValueOrDefault(target)
             ?? throw new ApiException(ApiException.BadStatement, $"There is no stream or table `{target}` to insert into.");
         var rights = context.Rights();
@@ -47,11 +47,11 @@ internal static class InsertsEndpoint
         await context.Response.StartAsync(context.RequestAborted);
 
         using var inFlightMemory = memory.Budget.Open("The request");
-        var rowsInFlight = Channel.CreateBounded<Task>(MaxWaiting);
-        var acknowledging = AcknowledgeAsync(context, rowsInFlight, lines, isArray);
+        var rowsInFlight = Channel.CreateBounded<Task>(MaxRowsInFlight);
+        var acknowledging = AcknowledgeRowsAsync(context, rowsInFlight, lines, isArray);
         try
         {
-            while (await NextLineAsync(lines, memory, context.RequestAborted) is { } line
+            while (await ReadLineAsync(lines, memory, context.RequestAborted) is { } line
                 && await rowsInFlight.Writer.WaitToWriteAsync(context.RequestAborted))
             {
                 var row = await RowWriters.StartAsync(sink, () => InsertWithReservationAsync(line), context.RequestAborted);
@@ -87,7 +87,7 @@ internal static class InsertsEndpoint
             inFlightMemory.Overdraw(line.Length * CopiesOfRow);
             try
             {
-                await SendAsync(node, sink, rights, line, context.RequestAborted);
+                await InsertRowAsync(node, sink, rights, line, context.RequestAborted);
             }
             finally
             {
@@ -96,16 +96,16 @@ internal static class InsertsEndpoint
         }
     }
 
-    private static async Task SendAsync(SqlNode node, Source sink, UserPermissions rights, byte[] line, CancellationToken cancellation)
+    private static async Task InsertRowAsync(SqlNode node, Source sink, UserPermissions rights, byte[] line, CancellationToken cancellation)
     {
         rights.Reauthorize(Operation.Write, sink.Topic);
-        await node.InsertAsync(RecordOf(sink, line), cancellation);
+        await node.InsertAsync(ParseRecord(sink, line), cancellation);
     }
 
-    private static InsertedRecord RecordOf(Source sink, byte[] line)
+    private static InsertedRecord ParseRecord(Source sink, byte[] line)
     {
         using var budget = StatementBudget.Begin(CancellationToken.None);
-        budget.Add(Allocations.BytesToParse(line));
+        budget.Add(Allocations.EstimateJsonParsingBytes(line));
         JsonDocument row;
         try
         {
@@ -126,9 +126,9 @@ internal static class InsertsEndpoint
             var values = new Dictionary<string, JsonElement>();
             foreach (var member in row.RootElement.EnumerateObject())
             {
-                if (!values.TryAdd(NameOf(member.Name), member.Value))
+                if (!values.TryAdd(NormalizeName(member.Name), member.Value))
                 {
-                    throw new ApiException(ApiException.BadRequest, $"The row has two values for column `{NameOf(member.Name)}`.");
+                    throw new ApiException(ApiException.BadRequest, $"The row has two values for column `{NormalizeName(member.Name)}`.");
                 }
             }
 
@@ -138,7 +138,7 @@ internal static class InsertsEndpoint
     }
 
     /// <summary>Acknowledges the rows in order. The first row that fails ends the response.</summary>
-    private static async Task AcknowledgeAsync(HttpContext context, Channel<Task> rowsInFlight, PipeReader lines, bool isArray)
+    private static async Task AcknowledgeRowsAsync(HttpContext context, Channel<Task> rowsInFlight, PipeReader lines, bool isArray)
     {
         var output = context.Response.BodyWriter;
         if (isArray)
@@ -167,7 +167,7 @@ internal static class InsertsEndpoint
                     // Stop reading rows, and cancel the pending read: the client may send nothing more until it has the end of the response.
                     rowsInFlight.Writer.TryComplete();
                     lines.CancelPendingRead();
-                    error = SqlRoutes.ErrorOf(e);
+                    error = SqlRoutes.ToApiError(e);
                     hasFailed = true;
                     if (error is null)
                     {
@@ -180,7 +180,7 @@ internal static class InsertsEndpoint
                     output.Write(","u8);
                 }
 
-                output.Write(ApiJson.Bytes(writer => WriteResponse(writer, number, error)));
+                output.Write(ApiJson.Serialize(writer => WriteAcknowledgement(writer, number, error)));
                 if (!isArray)
                 {
                     output.Write("\n"u8);
@@ -198,7 +198,7 @@ internal static class InsertsEndpoint
         await output.FlushAsync(context.RequestAborted);
     }
 
-    private static void WriteResponse(Utf8JsonWriter writer, long number, ApiException? error)
+    private static void WriteAcknowledgement(Utf8JsonWriter writer, long number, ApiException? error)
     {
         writer.WriteStartObject();
         writer.WriteString("status", error is null ? "ok" : "error");
@@ -212,10 +212,10 @@ internal static class InsertsEndpoint
         writer.WriteEndObject();
     }
 
-    private static string TargetOf(byte[] line)
+    private static string ParseTargetName(byte[] line)
     {
         using var budget = StatementBudget.Begin(CancellationToken.None);
-        budget.Add(Allocations.BytesToParse(line));
+        budget.Add(Allocations.EstimateJsonParsingBytes(line));
         try
         {
             using var arguments = JsonDocument.Parse(line);
@@ -224,7 +224,7 @@ internal static class InsertsEndpoint
                 throw new ApiException(ApiException.BadRequest, "No target in arguments");
             }
 
-            return NameOf(target.GetString()!);
+            return NormalizeName(target.GetString()!);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
@@ -233,14 +233,14 @@ internal static class InsertsEndpoint
     }
 
     /// <summary>As in statements, names are case-insensitive unless they are in backticks.</summary>
-    private static string NameOf(string name)
+    private static string NormalizeName(string name)
     {
         var isQuoted = name is ['`', .., '`'] && name.Length > 2;
         return isQuoted ? name[1..^1] : name.ToUpperInvariant();
     }
 
     /// <returns>Null at the end of the body, and after a row has failed. Empty lines are skipped.</returns>
-    private static async Task<byte[]?> NextLineAsync(PipeReader input, RequestMemory memory, CancellationToken cancellation)
+    private static async Task<byte[]?> ReadLineAsync(PipeReader input, RequestMemory memory, CancellationToken cancellation)
     {
         while (true)
         {

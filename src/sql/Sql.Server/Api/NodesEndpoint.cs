@@ -10,7 +10,7 @@ namespace Milena.Sql.Server.Api;
 internal static class NodesEndpoint
 {
     /// <summary><c>GET /clusterStatus</c>: the nodes that take part in queries, and what each of them reads.</summary>
-    public static async Task ClusterAsync(HttpContext context, SqlNode node)
+    public static async Task GetClusterStatusAsync(HttpContext context, SqlNode node)
     {
         await node.Others.RefreshAsync(node.Engine.Queries, context.RequestAborted);
         var alive = await node.Others.HeartbeatAsync(context.RequestAborted);
@@ -43,7 +43,7 @@ internal static class NodesEndpoint
 
                 writer.WriteEndObject();
                 writer.WritePropertyName("hostStoreLags");
-                JsonSerializer.Serialize(writer, node.Lags.Of(address), ReportJson.Default.StoreLags);
+                JsonSerializer.Serialize(writer, node.Lags.GetLags(address), ReportJson.Default.StoreLags);
                 writer.WriteEndObject();
             }
 
@@ -52,7 +52,7 @@ internal static class NodesEndpoint
     }
 
     /// <summary>Wraps a handler so that only other nodes can call it, if clients have to log in.</summary>
-    public static Func<HttpContext, SqlNode, Task> OfNodes(Func<HttpContext, SqlNode, Task> handle) => (context, node) =>
+    public static Func<HttpContext, SqlNode, Task> RestrictToNodes(Func<HttpContext, SqlNode, Task> handle) => (context, node) =>
     {
         if (node.Options.NodeSecret is { } secret)
         {
@@ -72,33 +72,33 @@ internal static class NodesEndpoint
     {
         if ((await Requests.ReadAsync(context, ReportJson.Default.Heartbeat)).Host is null)
         {
-            throw NoHost("hostInfo");
+            throw CreateMissingHostError("hostInfo");
         }
 
-        await AcceptAsync(context);
+        await RespondOkAsync(context);
     }
 
     /// <summary><c>POST /lag</c>: another node reports how far it has restored its state.</summary>
-    public static async Task LagAsync(HttpContext context, SqlNode node)
+    public static async Task ReceiveLagReportAsync(HttpContext context, SqlNode node)
     {
         var report = await Requests.ReadAsync(context, ReportJson.Default.LagReport);
-        var host = report.Host ?? throw NoHost("ksqlHost");
+        var host = report.Host ?? throw CreateMissingHostError("ksqlHost");
         var lags = report.Lags ?? throw new ApiException(
             ApiException.BadRequest, "The request has no lags. They are the member \"hostStoreLags\" of the body.");
-        await node.Lags.TakeAsync(host, lags, context.RequestAborted);
-        await AcceptAsync(context);
+        await node.Lags.StoreReportAsync(host, lags, context.RequestAborted);
+        await RespondOkAsync(context);
     }
 
     /// <summary><c>GET /queryErrors</c>: the errors of this node's queries. Other nodes show them when they describe a query.</summary>
-    public static Task ErrorsAsync(HttpContext context, SqlNode node) =>
+    public static Task GetQueryErrorsAsync(HttpContext context, SqlNode node) =>
         ApiJson.RespondAsync(context, JsonSerializer.SerializeToUtf8Bytes(node.Failures, ErrorsJson.Default.IReadOnlyDictionaryStringQueryError));
 
     /// <summary><c>GET /topicStatistics</c>: what this node's queries have read and written. Other nodes show it in DESCRIBE EXTENDED.</summary>
-    public static Task StatisticsAsync(HttpContext context, SqlNode node) =>
+    public static Task GetTopicStatisticsAsync(HttpContext context, SqlNode node) =>
         ApiJson.RespondAsync(context, JsonSerializer.SerializeToUtf8Bytes(node.Statistics, ErrorsJson.Default.Statistics));
 
     /// <summary><c>GET /droppedRecords</c>: what this node's queries have dropped. Other nodes add it to their own counts.</summary>
-    public static Task DroppedAsync(HttpContext context, SqlNode node) =>
+    public static Task GetDroppedRecordsAsync(HttpContext context, SqlNode node) =>
         ApiJson.RespondAsync(context, JsonSerializer.SerializeToUtf8Bytes(node.Dropped, ErrorsJson.Default.Dropped));
 
     private static void WriteList<T>(Utf8JsonWriter writer, string name, IEnumerable<T> items, Action<T> write)
@@ -112,8 +112,8 @@ internal static class NodesEndpoint
         writer.WriteEndArray();
     }
 
-    private static Task AcceptAsync(HttpContext context) => ServerEndpoints.RespondAsync(context, writer => writer.WriteBoolean("isOk", true));
+    private static Task RespondOkAsync(HttpContext context) => ServerEndpoints.RespondAsync(context, writer => writer.WriteBoolean("isOk", true));
 
-    private static ApiException NoHost(string member) =>
+    private static ApiException CreateMissingHostError(string member) =>
         new(ApiException.BadRequest, $"The request does not say which node sends it. That is the member \"{member}\" of the body, as host:port.");
 }

@@ -14,23 +14,23 @@ internal static class QueryEndpoint
     public static async Task QueryAsync(HttpContext context, SqlNode node)
     {
         var request = await KsqlRequest.ReadAsync(context);
-        await RespondAsync(
-            context, node, request.Text, request.Settings, FormatOf(context, ResponseFormat.Objects, ResponseFormat.Lines));
+        await SendQueryResultAsync(
+            context, node, request.Text, request.Settings, NegotiateFormat(context, ResponseFormat.Objects, ResponseFormat.Lines));
     }
 
     /// <summary><c>POST /query-stream</c></summary>
     public static async Task StreamAsync(HttpContext context, SqlNode node)
     {
         var request = await KsqlRequest.ReadAsync(context);
-        var format = FormatOf(context, ResponseFormat.Lines, ResponseFormat.Array, ResponseFormat.Objects);
-        await RespondAsync(context, node, request.Text, request.Settings, format);
+        var format = NegotiateFormat(context, ResponseFormat.Lines, ResponseFormat.Array, ResponseFormat.Objects);
+        await SendQueryResultAsync(context, node, request.Text, request.Settings, format);
     }
 
     /// <summary><c>POST /close-query</c></summary>
     public static async Task CloseAsync(HttpContext context, SqlNode node)
     {
         var request = await CloseRequest.ReadAsync(context);
-        context.Rights().CheckEnd(node.Readers.UserOf(request.QueryId ?? ""));
+        context.Rights().CheckMayCloseQuery(node.Readers.UserOf(request.QueryId ?? ""));
         if (!node.Readers.Close(request.QueryId ?? ""))
         {
             throw new ApiException(ApiException.BadRequest, $"No query with id {request.QueryId}");
@@ -39,7 +39,7 @@ internal static class QueryEndpoint
 
     /// <exception cref="ApiException">The text is not a valid query.</exception>
     /// <exception cref="RejectedException">The user may not read a topic that the query reads.</exception>
-    public static async Task<RowStream> RequestAsync(
+    public static async Task<RowStream> StartQueryAsync(
         SqlNode node, string? text, IReadOnlyDictionary<string, string> settings, UserPermissions rights, CancellationToken cancellation,
         Select? parsed = null)
     {
@@ -76,7 +76,7 @@ internal static class QueryEndpoint
     }
 
     /// <summary>The parsed PRINT statement; null if the text is another statement or is invalid.</summary>
-    public static PrintTopic? PrintOf(SqlNode node, string? text)
+    public static PrintTopic? TryParsePrint(SqlNode node, string? text)
     {
         try
         {
@@ -122,10 +122,10 @@ internal static class QueryEndpoint
         }
     }
 
-    private static async Task RespondAsync(
+    private static async Task SendQueryResultAsync(
         HttpContext context, SqlNode node, string? text, IReadOnlyDictionary<string, string> settings, ResponseFormat format)
     {
-        if (PrintOf(node, text) is { } print)
+        if (TryParsePrint(node, text) is { } print)
         {
             await PrintAsync(context, node, print);
             return;
@@ -133,7 +133,7 @@ internal static class QueryEndpoint
 
         // Use another thread, because planning may block on a lookup in the schema registry.
         var stream = await ServiceThreads.Run(
-            () => RequestAsync(node, text, settings, context.Rights(), context.RequestAborted), context.RequestAborted);
+            () => StartQueryAsync(node, text, settings, context.Rights(), context.RequestAborted), context.RequestAborted);
         try
         {
             await RowResponse.SendAsync(context, stream, format);
@@ -145,7 +145,7 @@ internal static class QueryEndpoint
     }
 
     /// <summary>The first of the formats that the client accepts. The default is the first format.</summary>
-    private static ResponseFormat FormatOf(HttpContext context, params ResponseFormat[] formats)
+    private static ResponseFormat NegotiateFormat(HttpContext context, params ResponseFormat[] formats)
     {
         var accept = context.Request.Headers.Accept.ToString();
         return formats.FirstOrDefault(format => accept.Contains(format.MediaType, StringComparison.OrdinalIgnoreCase)) ?? formats[0];

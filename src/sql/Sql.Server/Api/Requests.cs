@@ -23,17 +23,17 @@ internal sealed record KsqlRequest(
     [property: JsonPropertyName("sessionVariables")] IReadOnlyDictionary<string, JsonElement>? Variables,
     [property: JsonPropertyName("commandSequenceNumber")] long? CommandSequenceNumber)
 {
-    public Dictionary<string, string> Settings => TextsOf(StreamsProperties ?? Properties);
+    public Dictionary<string, string> Settings => ToStringValues(StreamsProperties ?? Properties);
 
     /// <summary>The statement, with the request's variables substituted.</summary>
     /// <exception cref="SqlException">A variable is not defined.</exception>
-    public string Text => StatementTexts.Substitute(Given, TextsOf(Variables));
+    public string Text => StatementTexts.Substitute(Given, ToStringValues(Variables));
 
     /// <exception cref="ApiException">There is no statement.</exception>
     public string Given => Ksql ?? Sql
         ?? throw new ApiException(ApiException.BadRequest, "The request has no statement. It is the member \"ksql\" of the body, or \"sql\".");
 
-    public static Dictionary<string, string> TextsOf(IReadOnlyDictionary<string, JsonElement>? values) =>
+    public static Dictionary<string, string> ToStringValues(IReadOnlyDictionary<string, JsonElement>? values) =>
         (values ?? new Dictionary<string, JsonElement>())
             .Where(pair => pair.Value.ValueKind != JsonValueKind.Null)
             .ToDictionary(pair => pair.Key, pair => pair.Value.ToString(), StringComparer.OrdinalIgnoreCase);

@@ -30,7 +30,7 @@ internal static class RowResponse
                 await MoveNextAsync();
             }
 
-            await SendAsync(context, stream, format, next, MoveNextAsync, () => rows.Current);
+            await WriteResponseAsync(context, stream, format, next, MoveNextAsync, () => rows.Current);
         }
         finally
         {
@@ -51,7 +51,7 @@ internal static class RowResponse
 
     /// <param name="next">The pending move to the first row, if it was already started.</param>
     /// <param name="moveNext">Moves to the next row.</param>
-    private static async Task SendAsync(
+    private static async Task WriteResponseAsync(
         HttpContext context, RowStream stream, ResponseFormat format, Task<bool>? next, Func<Task<bool>> moveNext, Func<ResultRow> getCurrentRow)
     {
         var cancellation = context.RequestAborted;
@@ -71,11 +71,11 @@ internal static class RowResponse
         {
             if (isFirst)
             {
-                Put(output, format.Begin);
+                WriteUtf8(output, format.Begin);
             }
             else if (!hasTrailingSeparators)
             {
-                Put(output, format.Between);
+                WriteUtf8(output, format.Between);
             }
 
             part(writer);
@@ -83,7 +83,7 @@ internal static class RowResponse
             writer.Reset();
             if (hasTrailingSeparators)
             {
-                Put(output, format.Between);
+                WriteUtf8(output, format.Between);
             }
         }
 
@@ -152,7 +152,7 @@ internal static class RowResponse
                 WritePart(warning);
             }
         }
-        catch (Exception e) when (SqlRoutes.ErrorOf(e) is { } error)
+        catch (Exception e) when (SqlRoutes.ToApiError(e) is { } error)
         {
             WritePart(json => format.WriteError(json, new ApiException(ApiException.ServerError, error.Message)));
         }
@@ -165,14 +165,14 @@ internal static class RowResponse
 
         if (!isLineDelimited)
         {
-            Put(output, format.End);
+            WriteUtf8(output, format.End);
         }
 
         warnings.WriteCount();
         await output.FlushAsync(cancellation);
     }
 
-    private static void Put(PipeWriter output, string text)
+    private static void WriteUtf8(PipeWriter output, string text)
     {
         if (text.Length > 0)
         {

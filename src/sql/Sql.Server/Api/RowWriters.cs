@@ -9,7 +9,7 @@ namespace Milena.Sql.Server.Api;
 /// </remarks>
 internal static class RowWriters
 {
-    private static readonly SemaphoreSlim Turns = new(Environment.ProcessorCount);
+    private static readonly SemaphoreSlim ConcurrencyLimit = new(Environment.ProcessorCount);
 
     /// <param name="send">Makes the record and hands it to the producer.</param>
     /// <returns>The task of <paramref name="send"/>, which completes when the row is written.</returns>
@@ -20,14 +20,14 @@ internal static class RowWriters
             return send();
         }
 
-        await Turns.WaitAsync(cancellation);
+        await ConcurrencyLimit.WaitAsync(cancellation);
         try
         {
             return send();
         }
         finally
         {
-            Turns.Release();
+            ConcurrencyLimit.Release();
         }
     }
 

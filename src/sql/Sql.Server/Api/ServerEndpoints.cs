@@ -13,7 +13,7 @@ internal static class ServerEndpoints
     private const string Version = "0.29.0";
 
     /// <summary><c>GET /info</c></summary>
-    public static async Task InfoAsync(HttpContext context, SqlNode node)
+    public static async Task GetInfoAsync(HttpContext context, SqlNode node)
     {
         var cluster = await node.Client.Admin.DescribeClusterAsync(cancellation: context.RequestAborted);
         await RespondAsync(context, writer =>
@@ -28,7 +28,7 @@ internal static class ServerEndpoints
     }
 
     /// <summary><c>GET /healthcheck</c></summary>
-    public static async Task HealthAsync(HttpContext context, SqlNode node)
+    public static async Task CheckHealthAsync(HttpContext context, SqlNode node)
     {
         var isClusterReachable = true;
         try
@@ -67,27 +67,27 @@ internal static class ServerEndpoints
     }
 
     /// <summary><c>GET /v1/metadata</c></summary>
-    public static async Task MetadataAsync(HttpContext context, SqlNode node)
+    public static async Task GetMetadataAsync(HttpContext context, SqlNode node)
     {
         var cluster = await node.Client.Admin.DescribeClusterAsync(cancellation: context.RequestAborted);
         await RespondAsync(context, writer =>
         {
             writer.WriteString("version", Version);
             writer.WriteStartObject("clusterId");
-            WriteId(writer, cluster.Id, node);
+            WriteClusterId(writer, cluster.Id, node);
             writer.WriteEndObject();
         });
     }
 
     /// <summary><c>GET /v1/metadata/id</c></summary>
-    public static async Task ClusterIdAsync(HttpContext context, SqlNode node)
+    public static async Task GetClusterIdAsync(HttpContext context, SqlNode node)
     {
         var cluster = await node.Client.Admin.DescribeClusterAsync(cancellation: context.RequestAborted);
-        await RespondAsync(context, writer => WriteId(writer, cluster.Id, node));
+        await RespondAsync(context, writer => WriteClusterId(writer, cluster.Id, node));
     }
 
     /// <summary><c>GET /status</c>: the last statement of each id.</summary>
-    public static Task StatusesAsync(HttpContext context, SqlNode node) => RespondAsync(context, writer =>
+    public static Task ListCommandStatusesAsync(HttpContext context, SqlNode node) => RespondAsync(context, writer =>
     {
         writer.WriteStartObject("commandStatuses");
         foreach (var outcome in node.Outcomes.Values.OrderBy(outcome => outcome.Number))
@@ -99,7 +99,7 @@ internal static class ServerEndpoints
     });
 
     /// <summary><c>GET /status/{type}/{entity}/{action}</c></summary>
-    public static Task StatusAsync(HttpContext context, SqlNode node)
+    public static Task GetCommandStatusAsync(HttpContext context, SqlNode node)
     {
         var type = context.PathValue("type");
         var entity = context.PathValue("entity");
@@ -110,7 +110,7 @@ internal static class ServerEndpoints
     }
 
     /// <summary><c>GET /is_valid_property/{property}</c></summary>
-    public static Task IsValidAsync(HttpContext context, SqlNode node)
+    public static Task ValidatePropertyAsync(HttpContext context, SqlNode node)
     {
         var name = context.PathValue("property")!;
         if (!KnownSettings.Has(name))
@@ -131,7 +131,7 @@ internal static class ServerEndpoints
     internal static Task RespondAsync(
         HttpContext context, Action<Utf8JsonWriter> write, int status = StatusCodes.Status200OK)
     {
-        var json = ApiJson.Bytes(writer =>
+        var json = ApiJson.Serialize(writer =>
         {
             writer.WriteStartObject();
             write(writer);
@@ -140,7 +140,7 @@ internal static class ServerEndpoints
         return ApiJson.RespondAsync(context, json, status);
     }
 
-    private static void WriteId(Utf8JsonWriter writer, string? cluster, SqlNode node)
+    private static void WriteClusterId(Utf8JsonWriter writer, string? cluster, SqlNode node)
     {
         writer.WriteString("id", "");
         writer.WriteStartObject("scope");

@@ -24,56 +24,56 @@ internal static class SocketEndpoint
 
         using var socket = await context.WebSockets.AcceptWebSocketAsync();
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
-        var listening = ListenAsync(socket, ending);
+        var listening = CancelWhenClientClosesAsync(socket, ending);
         using var budget = StatementBudget.Begin(ending.Token);
         try
         {
             var request = JsonSerializer.Deserialize(context.Request.Query["request"].ToString(), RequestJson.Default.KsqlRequest);
-            if (QueryEndpoint.PrintOf(node, request?.Text) is { } print)
+            if (QueryEndpoint.TryParsePrint(node, request?.Text) is { } print)
             {
                 await foreach (var line in await QueryEndpoint.PrintAsync(node, print, context.Rights(), ending.Token))
                 {
-                    await SendAsync(socket, writer => writer.WriteStringValue(line), ending.Token);
+                    await SendJsonAsync(socket, writer => writer.WriteStringValue(line), ending.Token);
                 }
 
-                await CloseAsync(socket, WebSocketCloseStatus.NormalClosure, "done");
-                await EndAsync(listening, ending);
+                await SendCloseFrameAsync(socket, WebSocketCloseStatus.NormalClosure, "done");
+                await AwaitCloseHandshakeAsync(listening, ending);
                 return;
             }
 
             var stream = await ServiceThreads.Run(
-                () => QueryEndpoint.RequestAsync(node, request?.Text, request?.Settings ?? [], context.Rights(), ending.Token), ending.Token);
+                () => QueryEndpoint.StartQueryAsync(node, request?.Text, request?.Settings ?? [], context.Rights(), ending.Token), ending.Token);
             await SendRowsAsync(socket, stream, ending.Token);
-            await CloseAsync(socket, WebSocketCloseStatus.NormalClosure, "done");
+            await SendCloseFrameAsync(socket, WebSocketCloseStatus.NormalClosure, "done");
         }
         catch (OperationCanceledException) when (ending.IsCancellationRequested)
         {
             // The client has closed the socket.
-            await CloseAsync(socket, WebSocketCloseStatus.NormalClosure, "done");
+            await SendCloseFrameAsync(socket, WebSocketCloseStatus.NormalClosure, "done");
         }
         catch (JsonException e)
         {
-            await CloseAsync(socket, WebSocketCloseStatus.InvalidMessageType, $"Error parsing request: {e.Message}");
+            await SendCloseFrameAsync(socket, WebSocketCloseStatus.InvalidMessageType, $"Error parsing request: {e.Message}");
         }
-        catch (Exception e) when (SqlRoutes.ErrorOf(e) is { } error)
+        catch (Exception e) when (SqlRoutes.ToApiError(e) is { } error)
         {
             var isClientError = error.Code < ApiException.ServerError;
             var status = isClientError ? WebSocketCloseStatus.InvalidMessageType : WebSocketCloseStatus.InternalServerError;
-            await CloseAsync(socket, status, error.Message);
+            await SendCloseFrameAsync(socket, status, error.Message);
         }
 
-        await EndAsync(listening, ending);
+        await AwaitCloseHandshakeAsync(listening, ending);
     }
 
     private static async Task SendRowsAsync(WebSocket socket, RowStream stream, CancellationToken cancellation)
     {
-        await SendAsync(socket, writer => WriteColumns(writer, stream), cancellation);
+        await SendJsonAsync(socket, writer => WriteColumns(writer, stream), cancellation);
         var encoding = new RowEncoding(stream.Columns.Select(column => column.Type));
         var count = 0L;
         await foreach (var row in stream.Rows.WithCancellation(cancellation))
         {
             encoding.Reserve(row.Values);
-            await SendAsync(socket, writer => ResponseFormat.Objects.WriteRow(writer, stream, row), cancellation);
+            await SendJsonAsync(socket, writer => ResponseFormat.Objects.WriteRow(writer, stream, row), cancellation);
             count++;
             if (stream.IsPushQuery && count == stream.Limit)
             {
@@ -84,12 +84,12 @@ internal static class SocketEndpoint
         if (!stream.IsPushQuery && stream.Dropped.Total > 0)
         {
             var warning = stream.Dropped.Report().ToString();
-            await SendAsync(socket, ResponseFormat.Objects.FinalMessage(warning)!, cancellation);
+            await SendJsonAsync(socket, ResponseFormat.Objects.FinalMessage(warning)!, cancellation);
         }
     }
 
     /// <summary>Waits for the client to respond to the close frame. If the socket is disposed earlier, the last messages may be lost.</summary>
-    private static async Task EndAsync(Task listening, CancellationTokenSource ending)
+    private static async Task AwaitCloseHandshakeAsync(Task listening, CancellationTokenSource ending)
     {
         await Task.WhenAny(listening, Task.Delay(CloseTimeout));
         await ending.CancelAsync();
@@ -97,7 +97,7 @@ internal static class SocketEndpoint
     }
 
     /// <summary>Cancels the query when the client closes the socket. The client sends nothing else.</summary>
-    private static async Task ListenAsync(WebSocket socket, CancellationTokenSource ending)
+    private static async Task CancelWhenClientClosesAsync(WebSocket socket, CancellationTokenSource ending)
     {
         var buffer = new byte[1024];
         try
@@ -114,8 +114,8 @@ internal static class SocketEndpoint
         await ending.CancelAsync();
     }
 
-    private static ValueTask SendAsync(WebSocket socket, Action<Utf8JsonWriter> write, CancellationToken cancellation) =>
-        socket.SendAsync(ApiJson.Bytes(write).AsMemory(), WebSocketMessageType.Text, endOfMessage: true, cancellation);
+    private static ValueTask SendJsonAsync(WebSocket socket, Action<Utf8JsonWriter> write, CancellationToken cancellation) =>
+        socket.SendAsync(ApiJson.Serialize(write).AsMemory(), WebSocketMessageType.Text, endOfMessage: true, cancellation);
 
     private static void WriteColumns(Utf8JsonWriter writer, RowStream stream)
     {
@@ -135,7 +135,7 @@ internal static class SocketEndpoint
         writer.WriteEndArray();
     }
 
-    private static async Task CloseAsync(WebSocket socket, WebSocketCloseStatus status, string reason)
+    private static async Task SendCloseFrameAsync(WebSocket socket, WebSocketCloseStatus status, string reason)
     {
         var length = Math.Min(reason.Length, MaxReasonBytes);
         while (Encoding.UTF8.GetByteCount(reason.AsSpan(0, length)) > MaxReasonBytes)

@@ -31,38 +31,38 @@ internal static class SqlRoutes
         sockets.Run(HandleWith(SocketEndpoint.HandleAsync));
         routes.MapGet("/ws/query", sockets.Build()).WithMetadata(noClusterRight);
 
-        routes.MapGet("/info", HandleWith(ServerEndpoints.InfoAsync)).WithMetadata(noClusterRight);
+        routes.MapGet("/info", HandleWith(ServerEndpoints.GetInfoAsync)).WithMetadata(noClusterRight);
         routes.MapGet("/", context =>
         {
             context.Response.Redirect("/info", permanent: false, preserveMethod: true);
             return Task.CompletedTask;
         }).WithMetadata(noClusterRight);
         var noLogin = new OpenToEverybody();
-        routes.MapGet("/healthcheck", HandleWith(ServerEndpoints.HealthAsync)).WithMetadata(noLogin);
-        routes.MapGet("/v1/metadata", HandleWith(ServerEndpoints.MetadataAsync)).WithMetadata(noClusterRight);
-        routes.MapGet("/v1/metadata/id", HandleWith(ServerEndpoints.ClusterIdAsync)).WithMetadata(noClusterRight);
-        routes.MapGet("/status", HandleWith(ServerEndpoints.StatusesAsync));
-        routes.MapGet("/status/{type}/{entity}/{action}", HandleWith(ServerEndpoints.StatusAsync));
-        routes.MapGet("/clusterStatus", HandleWith(NodesEndpoint.ClusterAsync));
+        routes.MapGet("/healthcheck", HandleWith(ServerEndpoints.CheckHealthAsync)).WithMetadata(noLogin);
+        routes.MapGet("/v1/metadata", HandleWith(ServerEndpoints.GetMetadataAsync)).WithMetadata(noClusterRight);
+        routes.MapGet("/v1/metadata/id", HandleWith(ServerEndpoints.GetClusterIdAsync)).WithMetadata(noClusterRight);
+        routes.MapGet("/status", HandleWith(ServerEndpoints.ListCommandStatusesAsync));
+        routes.MapGet("/status/{type}/{entity}/{action}", HandleWith(ServerEndpoints.GetCommandStatusAsync));
+        routes.MapGet("/clusterStatus", HandleWith(NodesEndpoint.GetClusterStatusAsync));
 
         // Other nodes do not log in as users. These handlers check the nodes' shared secret instead.
         routes.MapPost(PeerNodes.HeartbeatPath, HandlePeerWith(NodesEndpoint.HeartbeatAsync)).WithMetadata(noLogin);
-        routes.MapPost(PeerNodes.LagPath, HandlePeerWith(NodesEndpoint.LagAsync)).WithMetadata(noLogin);
-        routes.MapGet(PeerNodes.ErrorsPath, HandlePeerWith(NodesEndpoint.ErrorsAsync)).WithMetadata(noLogin);
-        routes.MapGet(PeerNodes.StatisticsPath, HandlePeerWith(NodesEndpoint.StatisticsAsync)).WithMetadata(noLogin);
-        routes.MapGet(PeerNodes.DroppedPath, HandlePeerWith(NodesEndpoint.DroppedAsync)).WithMetadata(noLogin);
+        routes.MapPost(PeerNodes.LagPath, HandlePeerWith(NodesEndpoint.ReceiveLagReportAsync)).WithMetadata(noLogin);
+        routes.MapGet(PeerNodes.ErrorsPath, HandlePeerWith(NodesEndpoint.GetQueryErrorsAsync)).WithMetadata(noLogin);
+        routes.MapGet(PeerNodes.StatisticsPath, HandlePeerWith(NodesEndpoint.GetTopicStatisticsAsync)).WithMetadata(noLogin);
+        routes.MapGet(PeerNodes.DroppedPath, HandlePeerWith(NodesEndpoint.GetDroppedRecordsAsync)).WithMetadata(noLogin);
 
-        routes.MapGet("/is_valid_property/{property}", HandleWith(ServerEndpoints.IsValidAsync))
+        routes.MapGet("/is_valid_property/{property}", HandleWith(ServerEndpoints.ValidatePropertyAsync))
             .WithMetadata(noClusterRight);
 
         RequestDelegate HandleWith(Func<HttpContext, SqlNode, Task> handle) =>
-            context => HandleAsync(context, node, handle);
+            context => HandleRequestAsync(context, node, handle);
 
         RequestDelegate HandlePeerWith(Func<HttpContext, SqlNode, Task> handle) =>
-            HandleWith(NodesEndpoint.OfNodes(handle));
+            HandleWith(NodesEndpoint.RestrictToNodes(handle));
     }
 
-    private static async Task HandleAsync(HttpContext context, Func<CancellationToken, Task<SqlNode>> getNode, Func<HttpContext, SqlNode, Task> handle)
+    private static async Task HandleRequestAsync(HttpContext context, Func<CancellationToken, Task<SqlNode>> getNode, Func<HttpContext, SqlNode, Task> handle)
     {
         try
         {
@@ -70,17 +70,17 @@ internal static class SqlRoutes
             using var budget = StatementBudget.Begin(ready.Options.Memory, context.RequestAborted);
             await handle(context, ready);
         }
-        catch (Exception e) when (!context.Response.HasStarted && ErrorOf(e) is { } error)
+        catch (Exception e) when (!context.Response.HasStarted && ToApiError(e) is { } error)
         {
             var httpStatus = error.Code / 100;
-            await ApiJson.RespondAsync(context, ApiJson.Bytes(writer => ApiJson.WriteError(writer, error)), httpStatus);
+            await ApiJson.RespondAsync(context, ApiJson.Serialize(writer => ApiJson.WriteError(writer, error)), httpStatus);
         }
     }
 
     /// <summary>
     /// The API error for an exception. Null if neither the request nor the cluster caused it: the host then logs it and responds with status 500.
     /// </summary>
-    internal static ApiException? ErrorOf(Exception e) => e switch
+    internal static ApiException? ToApiError(Exception e) => e switch
     {
         ApiException known => known,
         RejectedException { ErrorCode: >= ApiException.BadRequest } rejected =>

@@ -16,7 +16,7 @@ namespace Milena.Sql.Server.Api;
 internal static class StatementsEndpoint
 {
     /// <summary>The maximum number of rows in flight for one request.</summary>
-    private const int MaxWaitingRows = 1000;
+    private const int MaxRowsInFlight = 1000;
 
     public static async Task HandleAsync(HttpContext context, SqlNode node)
     {
@@ -27,9 +27,9 @@ internal static class StatementsEndpoint
                 ApiException.CatchUpTimeout, $"This node has not applied command {number} yet, which the request waits for. Send the request again.");
         }
 
-        var session = new Session(request.Settings, KsqlRequest.TextsOf(request.Variables));
+        var session = new Session(request.Settings, KsqlRequest.ToStringValues(request.Variables));
         var texts = StatementTexts.Split(request.Given);
-        CheckAll(texts, node, session, context.RequestAborted);
+        CheckSyntaxInAdvance(texts, node, session, context.RequestAborted);
         var entities = await RunStatementsAsync(context, node, session, texts);
 
         // Clients find a statement's response by its index. So warnings about SET become responses of their own only
@@ -43,7 +43,7 @@ internal static class StatementsEndpoint
             }
         }
 
-        await ApiJson.RespondAsync(context, ApiJson.Bytes(writer =>
+        await ApiJson.RespondAsync(context, ApiJson.Serialize(writer =>
         {
             writer.WriteStartArray();
             entities.ForEach(entity => writer.WriteRawValue(entity, skipInputValidation: true));
@@ -65,14 +65,14 @@ internal static class StatementsEndpoint
             foreach (var text in texts)
             {
                 using var budget = StatementBudget.Begin(context.RequestAborted);
-                foreach (var statement in Parse(node, text, session, entities))
+                foreach (var statement in ParseWithVariables(node, text, session, entities))
                 {
                     if (MustAwaitRowsBefore(statement))
                     {
                         await AwaitRowsInFlightAsync();
                     }
 
-                    await WriteErrorAsync(statement, entities, () => RunStatementAsync(statement));
+                    await RunWithErrorContextAsync(statement, entities, () => RunStatementAsync(statement));
                     doneCount++;
                 }
             }
@@ -103,7 +103,7 @@ internal static class StatementsEndpoint
             }
 
             var hasSameTarget = statement is InsertValues insert && insert.Name == rowsInFlight[0].Insert.Name;
-            return !hasSameTarget || rowsInFlight.Count == MaxWaitingRows;
+            return !hasSameTarget || rowsInFlight.Count == MaxRowsInFlight;
         }
 
         async Task AwaitRowsInFlightAsync()
@@ -113,7 +113,7 @@ internal static class StatementsEndpoint
             await Task.WhenAll(sent.Select(row => row.Written)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             foreach (var (insert, written) in sent)
             {
-                await WriteErrorAsync(insert, entities, () => written);
+                await RunWithErrorContextAsync(insert, entities, () => written);
             }
         }
 
@@ -127,7 +127,7 @@ internal static class StatementsEndpoint
                 return;
             }
 
-            var entity = await ExecuteAsync(statement, node, session, context.Rights(), context.RequestAborted);
+            var entity = await ExecuteStatementAsync(statement, node, session, context.Rights(), context.RequestAborted);
             if (entity is not null)
             {
                 // The response copies the entity into a growing buffer. Results of changes are not counted: they are
@@ -142,7 +142,7 @@ internal static class StatementsEndpoint
         JsonSerializer.SerializeToUtf8Bytes(entity, EntityJson.Relaxed.Entity);
 
     /// <summary>Runs the work, and attaches the statement to any error.</summary>
-    private static async Task WriteErrorAsync(Statement statement, List<byte[]> entities, Func<Task> work)
+    private static async Task RunWithErrorContextAsync(Statement statement, List<byte[]> entities, Func<Task> work)
     {
         try
         {
@@ -150,7 +150,7 @@ internal static class StatementsEndpoint
         }
         catch (Exception e) when (e is SqlException or ClientException or RegistryException or RejectedException)
         {
-            var error = SqlRoutes.ErrorOf(e)!;
+            var error = SqlRoutes.ToApiError(e)!;
             var isBadStatement = e is SqlException && error.Code == ApiException.BadRequest;
             var code = isBadStatement ? ApiException.BadStatement : error.Code;
             throw new ApiException(code, error.Message, e) { Statement = RedactedText.Of(statement), Entities = entities };
@@ -165,7 +165,7 @@ internal static class StatementsEndpoint
         rights.Require(Operation.Write, sink);
         return RowWriters.StartAsync(
             sink,
-            () => node.InsertAsync(RowInsertion.RecordOf(insert, sink, node.Engine.Settings.With(session.Settings)), cancellation),
+            () => node.InsertAsync(RowInsertion.CreateRecord(insert, sink, node.Engine.Settings.With(session.Settings)), cancellation),
             cancellation);
     }
 
@@ -173,19 +173,19 @@ internal static class StatementsEndpoint
     /// Finds syntax errors in later statements before the first one runs. Stops at a statement that changes types or variables, because later
     /// statements may depend on it.
     /// </summary>
-    private static void CheckAll(IReadOnlyList<string> texts, SqlNode node, Session session, CancellationToken cancellation)
+    private static void CheckSyntaxInAdvance(IReadOnlyList<string> texts, SqlNode node, Session session, CancellationToken cancellation)
     {
         foreach (var text in texts)
         {
             using var budget = StatementBudget.Begin(cancellation);
-            if (Parse(node, text, session, []).Any(statement => statement is CreateType or DropType or DefineVariable))
+            if (ParseWithVariables(node, text, session, []).Any(statement => statement is CreateType or DropType or DefineVariable))
             {
                 return;
             }
         }
     }
 
-    private static IReadOnlyList<Statement> Parse(SqlNode node, string text, Session session, List<byte[]> entities)
+    private static IReadOnlyList<Statement> ParseWithVariables(SqlNode node, string text, Session session, List<byte[]> entities)
     {
         try
         {
@@ -198,7 +198,7 @@ internal static class StatementsEndpoint
     }
 
     /// <returns>The response; null for statements that have none.</returns>
-    private static async Task<byte[]?> ExecuteAsync(
+    private static async Task<byte[]?> ExecuteStatementAsync(
         Statement statement, SqlNode node, Session session, UserPermissions rights, CancellationToken cancellation)
     {
         switch (statement)
@@ -212,7 +212,7 @@ internal static class StatementsEndpoint
                 };
             case TerminateQuery { Id: { } id }
                 when node.Readers.Running.FirstOrDefault(query => query.Id.Equals(id, StringComparison.OrdinalIgnoreCase)) is { } query:
-                rights.CheckEnd(node.Readers.UserOf(query.Id));
+                rights.CheckMayCloseQuery(node.Readers.UserOf(query.Id));
                 var text = RedactedText.Of(statement);
                 var wasTerminated = node.Readers.Close(query.Id);
                 return SerializeEntity(new TerminatedQuery(text, query.Id, wasTerminated));
@@ -223,19 +223,19 @@ internal static class StatementsEndpoint
                 var outcome = await node.SubmitAsync(statement, session.Settings, rights, cancellation);
                 var warnings = outcome.Warning?.Split('\n') ?? [];
                 var systemSettingWarning = statement is AlterSystem alter ? KnownSettings.CheckSystem(alter.Name) : null;
-                return EntityOf(statement, outcome, [.. warnings, systemSettingWarning, .. KnownSettings.Session.Check(session.Settings.Keys)]);
+                return SerializeOutcome(statement, outcome, [.. warnings, systemSettingWarning, .. KnownSettings.Session.Check(session.Settings.Keys)]);
         }
     }
 
     /// <exception cref="SqlException">The statement could not be carried out.</exception>
-    private static byte[] EntityOf(Statement statement, Outcome outcome, IEnumerable<string?> warnings)
+    private static byte[] SerializeOutcome(Statement statement, Outcome outcome, IEnumerable<string?> warnings)
     {
         if (outcome.Status == Outcome.Error)
         {
             throw new SqlException(outcome.Message);
         }
 
-        return ApiJson.Bytes(writer =>
+        return ApiJson.Serialize(writer =>
         {
             writer.WriteStartObject();
             writer.WriteString("@type", "currentStatus");

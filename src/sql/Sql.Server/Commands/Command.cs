@@ -38,12 +38,12 @@ internal sealed record Command(
             .Select(pair => KeyValuePair.Create(pair.Key, pair.Value.ToString()));
 
     /// <summary>Whether a setting got this value from the server that accepted the statement, and not from the client.</summary>
-    public bool IsServerError(string name, string? value) =>
-        value is not null && Read(Properties)[name] is null && Read(ServerProperties)[name] == value;
+    public bool IsSetByServer(string name, string? value) =>
+        value is not null && ToSqlSettings(Properties)[name] is null && ToSqlSettings(ServerProperties)[name] == value;
 
     private static Dictionary<string, JsonElement> Empty => [];
 
-    private static SqlSettings Read(IReadOnlyDictionary<string, JsonElement>? settings) =>
+    private static SqlSettings ToSqlSettings(IReadOnlyDictionary<string, JsonElement>? settings) =>
         new((settings ?? Empty).Select(pair => KeyValuePair.Create(pair.Key, pair.Value.ToString())));
 
     private static Dictionary<string, JsonElement> ToJson(IReadOnlyDictionary<string, string> settings) =>

@@ -43,7 +43,7 @@ internal sealed record CommandRecord(Command Command, Statement Statement, Chang
             change = SavedPlan.Read(plan, statement);
         }
 
-        if (change is AddQuery add && command.IsServerError(QueryOptions.Guarantee, add.Settings[QueryOptions.Guarantee]))
+        if (change is AddQuery add && command.IsSetByServer(QueryOptions.Guarantee, add.Settings[QueryOptions.Guarantee]))
         {
             // The guarantee came from the server's settings, which may have changed since. The current setting applies to the query.
             change = add with { Settings = add.Settings.With(QueryOptions.Guarantee, null) };

@@ -31,7 +31,7 @@ namespace Milena.Sql.Server.Commands;
 /// Whether joins repartition streams to match tables. In plans of the first version, they repartition tables to match streams.
 /// </param>
 /// <param name="BindsAll">As <see cref="AddQuery.BindsAll"/>.</param>
-/// <param name="ExactNumbers">False in plans of earlier versions, whose queries keep their numbers: see <see cref="AsEarlier"/>.</param>
+/// <param name="ExactNumbers">False in plans of earlier versions, whose queries keep their numbers: see <see cref="ApplyLegacyNumberRules"/>.</param>
 /// <param name="IsPaused">As <see cref="AddQuery.IsPaused"/>. Only mirrors write it, which no cluster with earlier versions has.</param>
 /// <param name="Groups">
 /// As <see cref="PauseOrResume.NewGroups"/>. The kind is then <see cref="ResumeInNewGroups"/>, at which a node of an earlier version waits: it would
@@ -66,7 +66,7 @@ internal sealed record SavedPlan(
     private const string ExactLiterals = "-with-exact-literals";
     private const string ResumeInNewGroups = "resume-in-new-groups";
 
-    public static byte[] Write(Change change) => JsonSerializer.SerializeToUtf8Bytes(Of(change), SavedPlanJson.Default.SavedPlan);
+    public static byte[] Write(Change change) => JsonSerializer.SerializeToUtf8Bytes(FromChange(change), SavedPlanJson.Default.SavedPlan);
 
     /// <param name="statement">The statement that the plan was made for. The query is taken from it.</param>
     /// <exception cref="JsonException">The plan is unreadable.</exception>
@@ -78,9 +78,9 @@ internal sealed record SavedPlan(
         {
             ("source", _) => new AddSource(plan.Sink!.ToSource(statement.Text), plan.OrReplace),
             ("query" or "replace" or $"query{ExactLiterals}" or $"replace{ExactLiterals}", CreateAs create) =>
-                plan.QueryOf(create.Query, statement.Text),
-            ("query" or $"query{ExactLiterals}", InsertInto insert) => plan.QueryOf(insert.Query, statement.Text),
-            ("view", _) => plan.View!.ToChange(plan.QueryOf(QueryPlanner.Everything, plan.View.Statement)),
+                plan.ToAddQuery(create.Query, statement.Text),
+            ("query" or $"query{ExactLiterals}", InsertInto insert) => plan.ToAddQuery(insert.Query, statement.Text),
+            ("view", _) => plan.View!.ToChange(plan.ToAddQuery(QueryPlanner.Everything, plan.View.Statement)),
             ("alter", _) => new AlterColumns(plan.Sink!.ToSource(statement.Text)),
             ("pause" or "resume" or ResumeInNewGroups, _) => new PauseOrResume(plan.Id, plan.Change == "pause") { NewGroups = plan.Groups },
             ("setting", _) => new ChangeSetting(plan.Name!, plan.Value!),
@@ -90,14 +90,14 @@ internal sealed record SavedPlan(
                 plan.DeletesTopic,
                 plan.Topics?.Select(topic => ((string, Guid)?)(topic.Key, topic.Value)).FirstOrDefault()),
             ("terminate", _) => new EndQuery(plan.Id),
-            ("type", _) => new AddType(plan.Name!, SavedSource.TypeOf(plan.Type!)),
+            ("type", _) => new AddType(plan.Name!, SavedSource.ParseType(plan.Type!)),
             ("drop-type", _) => new RemoveType(plan.Name!),
             ("query" or "replace", _) => throw new SqlException("The plan is that of a query, and the statement has none."),
             _ => throw new LaterVersionException(plan.Change),
         };
     }
 
-    private static SavedPlan Of(Change change) => change switch
+    private static SavedPlan FromChange(Change change) => change switch
     {
         AddSource add => new SavedPlan("source", Sink: SavedSource.Of(add.Source), OrReplace: add.OrReplace),
         AddQuery add => FromAddQuery(add),
@@ -156,9 +156,9 @@ internal sealed record SavedPlan(
 
     /// <summary>An expression as earlier versions ran it: -2147483648 was a BIGINT, and decimals were rounded to 28 digits.</summary>
     /// <remarks>The state of a query has these types, and the queries that read its results may still run on nodes of those versions.</remarks>
-    private static Expression? AsEarlier(Expression part) => part switch
+    private static Expression? ApplyLegacyNumberRules(Expression part) => part switch
     {
-        Binary binary => new Binary(binary.Operator, binary.Left.Replace(AsEarlier), binary.Right.Replace(AsEarlier)) { IsRounded = true },
+        Binary binary => new Binary(binary.Operator, binary.Left.Replace(ApplyLegacyNumberRules), binary.Right.Replace(ApplyLegacyNumberRules)) { IsRounded = true },
         Literal { Value: int.MinValue } => new Literal((long)int.MinValue),
         Literal { Value: WideDecimal wide } => new Literal(decimal.Parse(wide.ToString(), CultureInfo.InvariantCulture)),
         _ => null,
@@ -177,11 +177,11 @@ internal sealed record SavedPlan(
 
     private Guid? FindTopicId(string topic) => Topics is not null && Topics.TryGetValue(topic, out var id) ? id : null;
 
-    private AddQuery QueryOf(Query query, string text)
+    private AddQuery ToAddQuery(Query query, string text)
     {
         if (!ExactNumbers)
         {
-            query = query.Replace(AsEarlier);
+            query = query.Replace(ApplyLegacyNumberRules);
         }
 
         var sink = Sink!.ToSource(CreatesSink ? text : "");
@@ -254,7 +254,7 @@ internal sealed record SavedSource(
         Of(source.ValueSchema));
 
     /// <param name="text">The statement that made it.</param>
-    public Source ToSource(string text) => new(Name, IsTable, Topic, [.. Keys.Select(ColumnOf)], [.. Values.Select(ColumnOf)])
+    public Source ToSource(string text) => new(Name, IsTable, Topic, [.. Keys.Select(ToColumn)], [.. Values.Select(ToColumn)])
     {
         KeyFormat = KeyFormat,
         ValueFormat = ValueFormat,
@@ -262,18 +262,18 @@ internal sealed record SavedSource(
         ValueDelimiter = ValueDelimiter ?? ",",
         WrapsSingleValue = WrapsSingleValue ?? true,
         Window = Window is null ? null : ToWindowClause(Window),
-        Headers = [.. (Headers ?? []).Select(header => (ColumnOf(header), header.Header))],
+        Headers = [.. (Headers ?? []).Select(header => (ToColumn(header), header.Header))],
         TimeColumn = TimeColumn,
         TimeFormat = TimeFormat,
         IsReadOnly = IsReadOnly,
-        KeySchema = SettingsOf(KeySchema),
-        ValueSchema = SettingsOf(ValueSchema),
+        KeySchema = ToSchemaSettings(KeySchema),
+        ValueSchema = ToSchemaSettings(ValueSchema),
         Text = text,
     };
 
     /// <summary>Reads a type as SQL writes it.</summary>
     /// <param name="named">Other types, by name.</param>
-    public static SqlType TypeOf(string text, IReadOnlyDictionary<string, SqlType>? named = null) =>
+    public static SqlType ParseType(string text, IReadOnlyDictionary<string, SqlType>? named = null) =>
         ((CreateType)Parser.Parse($"CREATE TYPE t AS {text};", named ?? NoTypes)[0]).Type;
 
     private static SavedWindow? ToSavedWindow(WindowClause? window)
@@ -285,27 +285,27 @@ internal sealed record SavedSource(
 
         var retentionMs = (long?)window.Retention?.TotalMilliseconds;
         var graceMs = (long?)window.Grace?.TotalMilliseconds;
-        return new SavedWindow(window.Kind, Ms(window.Size), Ms(window.Advance), retentionMs, graceMs);
+        return new SavedWindow(window.Kind, ToMilliseconds(window.Size), ToMilliseconds(window.Advance), retentionMs, graceMs);
     }
 
     private static WindowClause ToWindowClause(SavedWindow window) => new(
         window.Kind,
         TimeSpan.FromMilliseconds(window.SizeMs),
         TimeSpan.FromMilliseconds(window.AdvanceMs),
-        TimeOf(window.RetentionMs),
-        TimeOf(window.GraceMs));
+        ToTimeSpan(window.RetentionMs),
+        ToTimeSpan(window.GraceMs));
 
     private static SavedColumn Of(Column column) => new(column.Name, column.Type.ToString());
 
     private static SavedSchema Of(SchemaSettings schema) => new(schema.Id, schema.Name, schema.Nulls, schema.Version);
 
-    private static SchemaSettings SettingsOf(SavedSchema? schema) => new(schema?.Id, schema?.Name, schema?.Nulls) { Version = schema?.Version };
+    private static SchemaSettings ToSchemaSettings(SavedSchema? schema) => new(schema?.Id, schema?.Name, schema?.Nulls) { Version = schema?.Version };
 
-    private static Column ColumnOf(SavedColumn column) => new(column.Name, TypeOf(column.Type));
+    private static Column ToColumn(SavedColumn column) => new(column.Name, ParseType(column.Type));
 
-    private static long Ms(TimeSpan time) => (long)time.TotalMilliseconds;
+    private static long ToMilliseconds(TimeSpan time) => (long)time.TotalMilliseconds;
 
-    private static TimeSpan? TimeOf(long? ms) => ms is { } value ? TimeSpan.FromMilliseconds(value) : null;
+    private static TimeSpan? ToTimeSpan(long? ms) => ms is { } value ? TimeSpan.FromMilliseconds(value) : null;
 }
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault)]

@@ -42,7 +42,7 @@ internal sealed record SavedViewQuery(
         sink.View is not null,
         view.MovesKeys,
         (long?)view.Grace?.TotalMilliseconds,
-        sink.Exact?.Keys.Concat(sink.Exact.Values).Select(column => TextOf(column.Type)).ToList(),
+        sink.Exact?.Keys.Concat(sink.Exact.Values).Select(column => FormatType(column.Type)).ToList(),
         view.TopicId);
 
     /// <param name="query">What the plan has in common with those of other queries.</param>
@@ -78,21 +78,21 @@ internal sealed record SavedViewQuery(
         }
 
         var columns = ExactTypes
-            .Zip(sink.Keys.Concat(sink.Values), (type, column) => new Column(column.Name, TypeOf(type)))
+            .Zip(sink.Keys.Concat(sink.Values), (type, column) => new Column(column.Name, ParseType(type)))
             .ToList();
         return new ExactColumns(columns[..sink.Keys.Count], columns[sink.Keys.Count..], PostgresViews.Instance);
     }
 
     /// <summary>As ksqlDB's dialect writes types, with PostgreSQL's own in back-ticks.</summary>
-    private static string TextOf(SqlType type) => type switch
+    private static string FormatType(SqlType type) => type switch
     {
-        ArrayType array => $"ARRAY<{TextOf(array.Item)}>",
-        StructType structType => $"STRUCT<{string.Join(", ", structType.Fields.Select(field => $"`{field.Name}` {TextOf(field.Type)}"))}>",
+        ArrayType array => $"ARRAY<{FormatType(array.Item)}>",
+        StructType structType => $"STRUCT<{string.Join(", ", structType.Fields.Select(field => $"`{field.Name}` {FormatType(field.Type)}"))}>",
         _ when PgTypes.Find(type.ToString()) == type => $"`{type}`",
         _ => type.ToString(),
     };
 
-    private static SqlType TypeOf(string text)
+    private static SqlType ParseType(string text)
     {
         var postgresTypes = new Dictionary<string, SqlType>();
         foreach (var token in Lexer.Scan(text))
@@ -103,6 +103,6 @@ internal sealed record SavedViewQuery(
             }
         }
 
-        return SavedSource.TypeOf(text, postgresTypes);
+        return SavedSource.ParseType(text, postgresTypes);
     }
 }

@@ -11,33 +11,33 @@ namespace Milena.Sql.Server.Entities;
 internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, TimeProvider time)
 {
     private const int AssertionFailed = 41700;
-    private const int UsualTimeoutMs = 1000;
+    private const int DefaultTimeoutMs = 1000;
 
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>No request is held for longer than this, whatever the statement says.</summary>
     private static readonly TimeSpan MaxTimeout = TimeSpan.FromHours(1);
 
     public async Task<Entity> AssertAsync(string text, AssertTopic assert, SqlSettings settings, CancellationToken cancellation)
     {
-        var timeout = assert.Timeout ?? Usual("ksql.assert.topic.default.timeout.ms", settings);
-        await HoldsAsync(() => ProblemAsync(assert, cancellation), timeout, cancellation);
+        var timeout = assert.Timeout ?? GetDefaultTimeout("ksql.assert.topic.default.timeout.ms", settings);
+        await WaitUntilAssertionHoldsAsync(() => FindTopicMismatchAsync(assert, cancellation), timeout, cancellation);
         return new AssertedTopic(text, assert.Topic, assert.Exists);
     }
 
     public async Task<Entity> AssertAsync(string text, AssertSchema assert, SqlSettings settings, CancellationToken cancellation)
     {
         var registry = schemas ?? throw new SqlException("There is no schema registry that could be asked.");
-        var timeout = assert.Timeout ?? Usual("ksql.assert.schema.default.timeout.ms", settings);
-        await HoldsAsync(() => ProblemAsync(assert, registry, cancellation), timeout, cancellation);
+        var timeout = assert.Timeout ?? GetDefaultTimeout("ksql.assert.schema.default.timeout.ms", settings);
+        await WaitUntilAssertionHoldsAsync(() => FindSchemaMismatchAsync(assert, registry, cancellation), timeout, cancellation);
         return new AssertedSchema(text, assert.Subject, assert.Id, assert.Exists);
     }
 
-    private static TimeSpan Usual(string setting, SqlSettings settings)
+    private static TimeSpan GetDefaultTimeout(string setting, SqlSettings settings)
     {
         if (settings[setting] is not { } text)
         {
-            return TimeSpan.FromMilliseconds(UsualTimeoutMs);
+            return TimeSpan.FromMilliseconds(DefaultTimeoutMs);
         }
 
         if (!int.TryParse(text, CultureInfo.InvariantCulture, out var ms) || ms < 0)
@@ -48,7 +48,7 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
         return TimeSpan.FromMilliseconds(ms);
     }
 
-    private static async Task<string?> ProblemAsync(AssertSchema assert, ISchemaRegistry registry, CancellationToken cancellation)
+    private static async Task<string?> FindSchemaMismatchAsync(AssertSchema assert, ISchemaRegistry registry, CancellationToken cancellation)
     {
         bool exists;
         try
@@ -59,7 +59,7 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
             }
             else
             {
-                exists = await HasAsync(registry, assert.Subject, assert.Id, cancellation);
+                exists = await SubjectHasSchemaAsync(registry, assert.Subject, assert.Id, cancellation);
             }
         }
         catch (RegistryException e) when (IsNotFound(e))
@@ -83,7 +83,7 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
     }
 
     /// <param name="id">Null for any schema.</param>
-    private static async Task<bool> HasAsync(ISchemaRegistry registry, string subject, int? id, CancellationToken cancellation)
+    private static async Task<bool> SubjectHasSchemaAsync(ISchemaRegistry registry, string subject, int? id, CancellationToken cancellation)
     {
         var newest = await registry.GetVersionAsync(subject, cancellation: cancellation);
         var found = id is null || newest.Id == id;
@@ -104,7 +104,7 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
 
     private static bool IsNotFound(RegistryException e) => e.ErrorCode is >= 40400 and < 40500;
 
-    private async Task<string?> ProblemAsync(AssertTopic assert, CancellationToken cancellation)
+    private async Task<string?> FindTopicMismatchAsync(AssertTopic assert, CancellationToken cancellation)
     {
         TopicView? topic;
         try
@@ -126,12 +126,12 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
             return $"Topic {assert.Topic} does not exist";
         }
 
-        var problems = assert.Properties.Select(property => ProblemOf(property.Key, property.Value, topic));
+        var problems = assert.Properties.Select(property => FindPropertyMismatch(property.Key, property.Value, topic));
         var message = string.Join('\n', problems.OfType<string>());
         return message.Length > 0 ? message : null;
     }
 
-    private static string? ProblemOf(string property, object? expected, TopicView topic)
+    private static string? FindPropertyMismatch(string property, object? expected, TopicView topic)
     {
         int? actual = property.ToUpperInvariant() switch
         {
@@ -154,7 +154,7 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
 
     /// <param name="findProblem">Returns null if the assertion holds.</param>
     /// <exception cref="RejectedException">The assertion still fails after the timeout.</exception>
-    private async Task HoldsAsync(Func<Task<string?>> findProblem, TimeSpan timeout, CancellationToken cancellation)
+    private async Task WaitUntilAssertionHoldsAsync(Func<Task<string?>> findProblem, TimeSpan timeout, CancellationToken cancellation)
     {
         var start = time.GetTimestamp();
         var cappedTimeout = timeout < MaxTimeout ? timeout : MaxTimeout;
@@ -165,7 +165,7 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
                 throw new RejectedException(AssertionFailed, problem);
             }
 
-            await Task.Delay(Pause, time, cancellation);
+            await Task.Delay(PollInterval, time, cancellation);
         }
     }
 }

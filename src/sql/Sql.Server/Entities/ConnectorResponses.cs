@@ -11,7 +11,7 @@ namespace Milena.Sql.Server.Entities;
 internal sealed class ConnectorResponses(IConnectWorker worker)
 {
     private const string ClassSetting = "connector.class";
-    private const string IsRunning = "RUNNING";
+    private const string RunningState = "RUNNING";
     private const int NotFound = 404;
     private const int Conflict = 40900;
 
@@ -25,7 +25,7 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
         }
 
         // Names that differ in upper and lower case only would be hard to tell apart in statements.
-        var existingNames = await TryAsync("The connectors cannot be listed", () => worker.ListAsync(cancellation));
+        var existingNames = await CallWorkerAsync("The connectors cannot be listed", () => worker.ListAsync(cancellation));
         if (existingNames.Any(name => name.Equals(create.Name, StringComparison.OrdinalIgnoreCase)))
         {
             // ksqlDB's Java client knows this warning by "already exists", and that of DROP CONNECTOR IF EXISTS by "not exist".
@@ -39,7 +39,7 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
         }
 
         config["name"] = create.Name;
-        var info = await TryAsync("Failed to create connector", () => worker.CreateAsync(create.Name, config, cancellation));
+        var info = await CallWorkerAsync("Failed to create connector", () => worker.CreateAsync(create.Name, config, cancellation));
         var warnings = new List<Warning>();
         var declaredType = GetTypeName(create.IsSource);
         if (info.Type is "source" or "sink" && info.Type != declaredType)
@@ -66,7 +66,7 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
         }
         catch (RejectedException e)
         {
-            throw Failed("Failed to drop connector", e);
+            throw PrefixError("Failed to drop connector", e);
         }
     }
 
@@ -74,7 +74,7 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
     {
         var connectors = new List<ConnectorEntity>();
         var warnings = new List<Warning>();
-        foreach (var name in await TryAsync("Failed to list connectors", () => worker.ListAsync(cancellation)))
+        foreach (var name in await CallWorkerAsync("Failed to list connectors", () => worker.ListAsync(cancellation)))
         {
             try
             {
@@ -82,7 +82,7 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
                 if (show.IsSource is null || info.Type == GetTypeName(show.IsSource.Value))
                 {
                     var status = await worker.StatusAsync(name, cancellation);
-                    connectors.Add(new ConnectorEntity(name, info.Type, info.Config.GetValueOrDefault(ClassSetting), Summary(status))
+                    connectors.Add(new ConnectorEntity(name, info.Type, info.Config.GetValueOrDefault(ClassSetting), SummarizeStatus(status))
                     {
                         Health = WorkHealth.Unknown(status.Connector.Unconfirmed),
                     });
@@ -103,12 +103,12 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
     }
 
     public async Task<Entity> ListPluginsAsync(string text, CancellationToken cancellation) =>
-        new ConnectorPluginList(text, await TryAsync("Failed to list connector plugins", () => worker.ListPluginsAsync(cancellation)));
+        new ConnectorPluginList(text, await CallWorkerAsync("Failed to list connector plugins", () => worker.ListPluginsAsync(cancellation)));
 
     public async Task<Entity> DescribeAsync(string text, DescribeConnector describe, Catalog catalog, CancellationToken cancellation)
     {
-        var status = await TryAsync("Failed to query connector status", () => worker.StatusAsync(describe.Name, cancellation));
-        var info = await TryAsync("Failed to describe connector", () => worker.DescribeAsync(describe.Name, cancellation));
+        var status = await CallWorkerAsync("Failed to query connector status", () => worker.StatusAsync(describe.Name, cancellation));
+        var info = await CallWorkerAsync("Failed to describe connector", () => worker.DescribeAsync(describe.Name, cancellation));
         IReadOnlyList<string> topics = [];
         IReadOnlyList<Warning> warnings = [];
         try
@@ -141,19 +141,19 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
         _ => Convert.ToString(value, CultureInfo.InvariantCulture)!,
     };
 
-    private static string Summary(ConnectorStatus status)
+    private static string SummarizeStatus(ConnectorStatus status)
     {
-        if (status.Connector.State != IsRunning)
+        if (status.Connector.State != RunningState)
         {
             return status.Connector.State;
         }
 
-        var running = status.Tasks.Count(task => task.State == IsRunning);
-        var state = running == 0 && status.Tasks.Count > 0 ? "WARNING" : IsRunning;
+        var running = status.Tasks.Count(task => task.State == RunningState);
+        var state = running == 0 && status.Tasks.Count > 0 ? "WARNING" : RunningState;
         return $"{state} ({running}/{status.Tasks.Count} tasks RUNNING)";
     }
 
-    private static async Task<T> TryAsync<T>(string errorPrefix, Func<Task<T>> call)
+    private static async Task<T> CallWorkerAsync<T>(string errorPrefix, Func<Task<T>> call)
     {
         try
         {
@@ -161,9 +161,9 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
         }
         catch (RejectedException e)
         {
-            throw Failed(errorPrefix, e);
+            throw PrefixError(errorPrefix, e);
         }
     }
 
-    private static RejectedException Failed(string prefix, RejectedException cause) => new(cause.ErrorCode, $"{prefix}: {cause.Message}", cause);
+    private static RejectedException PrefixError(string prefix, RejectedException cause) => new(cause.ErrorCode, $"{prefix}: {cause.Message}", cause);
 }

@@ -6,7 +6,7 @@ namespace Milena.Sql.Server.Entities;
 internal static class FunctionResponses
 {
     public static Entity List(string text, FunctionCatalog functions) => new FunctionList(
-        text, [.. functions.Descriptions.Select(function => new FunctionEntity(function.Name, KindOf(function), function.Category))]);
+        text, [.. functions.Descriptions.Select(function => new FunctionEntity(function.Name, GetKindName(function), function.Category))]);
 
     /// <exception cref="SqlException">There is no such function.</exception>
     public static Entity Describe(string text, string name, FunctionCatalog functions)
@@ -20,13 +20,13 @@ internal static class FunctionResponses
             function.Origin.Author,
             function.Origin.Version,
             function.Origin.Path,
-            [.. function.Forms.Select(FormOf)],
-            KindOf(function));
+            [.. function.Forms.Select(DescribeSignature)],
+            GetKindName(function));
     }
 
-    private static string KindOf(FunctionDescription function) => function.Kind.ToString().ToUpperInvariant();
+    private static string GetKindName(FunctionDescription function) => function.Kind.ToString().ToUpperInvariant();
 
-    private static FunctionForm FormOf(Signature form)
+    private static FunctionForm DescribeSignature(Signature form)
     {
         var arguments = new List<FunctionArgument>();
         foreach (var (index, type) in form.Parameters.Index())

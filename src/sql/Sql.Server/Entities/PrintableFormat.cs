@@ -16,33 +16,33 @@ internal sealed record PrintableFormat(string Name, Func<ReadOnlyMemory<byte>, C
     /// Window times are assumed to be before the year 2500. The last bytes of a string decode to a later time, so a string is not
     /// mistaken for a windowed key.
     /// </summary>
-    private const long LastWindow = 16_725_225_600_000;
+    private const long MaxWindowTimeMs = 16_725_225_600_000;
 
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     /// <summary>The value formats, the most specific first. The last one matches any bytes.</summary>
     /// <param name="registry">Null if there is no schema registry.</param>
-    public static IReadOnlyList<PrintableFormat> OfValues(ISchemaRegistry? registry)
+    public static IReadOnlyList<PrintableFormat> CreateValueFormats(ISchemaRegistry? registry)
     {
         var formats = new List<PrintableFormat>();
         if (registry is not null)
         {
-            formats.Add(Registered("AVRO", SchemaFormat.Avro, registry));
-            formats.Add(Registered("PROTOBUF", SchemaFormat.Protobuf, registry));
+            formats.Add(CreateRegistryFormat("AVRO", SchemaFormat.Avro, registry));
+            formats.Add(CreateRegistryFormat("PROTOBUF", SchemaFormat.Protobuf, registry));
         }
 
-        AddFormat("JSON", data => IsJson(data) ? TextOf(data.Span) : null);
+        AddFormat("JSON", data => IsJson(data) ? TryDecodeUtf8(data.Span) : null);
         if (registry is not null)
         {
-            formats.Add(Registered("JSON_SR", SchemaFormat.Json, registry));
+            formats.Add(CreateRegistryFormat("JSON_SR", SchemaFormat.Json, registry));
         }
 
-        AddFixedSizeFormat("KAFKA_INT", sizeof(int), data => Text(BinaryPrimitives.ReadInt32BigEndian(data)));
-        AddFixedSizeFormat("KAFKA_BIGINT", sizeof(long), data => Text(BinaryPrimitives.ReadInt64BigEndian(data)));
+        AddFixedSizeFormat("KAFKA_INT", sizeof(int), data => FormatInteger(BinaryPrimitives.ReadInt32BigEndian(data)));
+        AddFixedSizeFormat("KAFKA_BIGINT", sizeof(long), data => FormatInteger(BinaryPrimitives.ReadInt64BigEndian(data)));
         AddFixedSizeFormat(
             "KAFKA_DOUBLE", sizeof(double), data => Values.TextOf(BinaryPrimitives.ReadDoubleBigEndian(data)));
-        AddFormat("KAFKA_STRING", data => TextOf(data.Span));
-        AddFormat("UNRECOGNISED_BYTES", data => Escaped(data.Span));
+        AddFormat("KAFKA_STRING", data => TryDecodeUtf8(data.Span));
+        AddFormat("UNRECOGNISED_BYTES", data => EscapeBytes(data.Span));
         return formats;
 
         void AddFormat(string name, Func<ReadOnlyMemory<byte>, string?> print) =>
@@ -53,15 +53,15 @@ internal sealed record PrintableFormat(string Name, Func<ReadOnlyMemory<byte>, C
     }
 
     /// <summary>The key formats: each value format, with and without a window.</summary>
-    public static IReadOnlyList<PrintableFormat> OfKeys(ISchemaRegistry? registry)
+    public static IReadOnlyList<PrintableFormat> CreateKeyFormats(ISchemaRegistry? registry)
     {
-        var valueFormats = OfValues(registry);
+        var valueFormats = CreateValueFormats(registry);
         var keyFormats = new List<PrintableFormat>();
         foreach (var format in valueFormats.SkipLast(1))
         {
-            keyFormats.Add(InSession(format));
-            keyFormats.Add(InWindow("HOPPING", format));
-            keyFormats.Add(InWindow("TUMBLING", format));
+            keyFormats.Add(WithSessionWindow(format));
+            keyFormats.Add(WithTimeWindow("HOPPING", format));
+            keyFormats.Add(WithTimeWindow("TUMBLING", format));
             keyFormats.Add(format);
         }
 
@@ -70,10 +70,10 @@ internal sealed record PrintableFormat(string Name, Func<ReadOnlyMemory<byte>, C
         return keyFormats;
     }
 
-    private static PrintableFormat Registered(string name, SchemaFormat format, ISchemaRegistry registry) =>
+    private static PrintableFormat CreateRegistryFormat(string name, SchemaFormat format, ISchemaRegistry registry) =>
         new(name, new PrintableSchemas(registry, format).PrintAsync);
 
-    private static PrintableFormat InSession(PrintableFormat format) => new($"SESSION({format.Name})", async (data, cancellation) =>
+    private static PrintableFormat WithSessionWindow(PrintableFormat format) => new($"SESSION({format.Name})", async (data, cancellation) =>
     {
         if (data.Length <= 2 * sizeof(long))
         {
@@ -82,7 +82,7 @@ internal sealed record PrintableFormat(string Name, Func<ReadOnlyMemory<byte>, C
 
         var end = BinaryPrimitives.ReadInt64BigEndian(data.Span[^(2 * sizeof(long))..]);
         var start = BinaryPrimitives.ReadInt64BigEndian(data.Span[^sizeof(long)..]);
-        if (start < 0 || start > end || end > LastWindow)
+        if (start < 0 || start > end || end > MaxWindowTimeMs)
         {
             return null;
         }
@@ -92,7 +92,7 @@ internal sealed record PrintableFormat(string Name, Func<ReadOnlyMemory<byte>, C
     });
 
     /// <summary>A key with a time window. Its bytes hold only the start of the window, not the end.</summary>
-    private static PrintableFormat InWindow(string kind, PrintableFormat format) => new($"{kind}({format.Name})", async (data, cancellation) =>
+    private static PrintableFormat WithTimeWindow(string kind, PrintableFormat format) => new($"{kind}({format.Name})", async (data, cancellation) =>
     {
         if (data.Length <= sizeof(long))
         {
@@ -100,7 +100,7 @@ internal sealed record PrintableFormat(string Name, Func<ReadOnlyMemory<byte>, C
         }
 
         var start = BinaryPrimitives.ReadInt64BigEndian(data.Span[^sizeof(long)..]);
-        if (start is < 0 or > LastWindow)
+        if (start is < 0 or > MaxWindowTimeMs)
         {
             return null;
         }
@@ -109,7 +109,7 @@ internal sealed record PrintableFormat(string Name, Func<ReadOnlyMemory<byte>, C
         return key is null ? null : $"[{key}@{start}/-]";
     });
 
-    private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
+    private static string FormatInteger(long number) => number.ToString(CultureInfo.InvariantCulture);
 
     private static bool IsJson(ReadOnlyMemory<byte> data)
     {
@@ -129,7 +129,7 @@ internal sealed record PrintableFormat(string Name, Func<ReadOnlyMemory<byte>, C
         }
     }
 
-    private static string? TextOf(ReadOnlySpan<byte> data)
+    private static string? TryDecodeUtf8(ReadOnlySpan<byte> data)
     {
         try
         {
@@ -141,7 +141,7 @@ internal sealed record PrintableFormat(string Name, Func<ReadOnlyMemory<byte>, C
         }
     }
 
-    private static string Escaped(ReadOnlySpan<byte> data)
+    private static string EscapeBytes(ReadOnlySpan<byte> data)
     {
         var text = new StringBuilder();
         foreach (var value in data)

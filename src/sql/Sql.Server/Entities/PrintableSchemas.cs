@@ -24,13 +24,13 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
         var key = (frame!.Id, frame.Guid, string.Join(',', frame.MessageIndexes));
         if (!_codecs.TryGetValue(key, out var codec))
         {
-            codec = await FindAsync(frame, cancellation);
+            codec = await FindCodecAsync(frame, cancellation);
             _codecs[key] = codec;
         }
 
         try
         {
-            return codec is null ? null : Text(codec.Read(data.Span[length..]), codec.Type);
+            return codec is null ? null : FormatValue(codec.Read(data.Span[length..]), codec.Type);
         }
         catch (FormatException)
         {
@@ -38,7 +38,7 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
         }
     }
 
-    private async Task<SchemaCodec?> FindAsync(SchemaFrame frame, CancellationToken cancellation)
+    private async Task<SchemaCodec?> FindCodecAsync(SchemaFrame frame, CancellationToken cancellation)
     {
         try
         {
@@ -56,7 +56,7 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
         }
     }
 
-    private string Text(object? value, SqlType type)
+    private string FormatValue(object? value, SqlType type)
     {
         var text = new StringBuilder();
         if (format == SchemaFormat.Protobuf)
@@ -66,11 +66,11 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
         }
 
         // Avro records are shown with spaces, and JSON in its compact form.
-        Append(text, value, type, format == SchemaFormat.Avro ? " " : "");
+        AppendJson(text, value, type, format == SchemaFormat.Avro ? " " : "");
         return text.ToString();
     }
 
-    private static void Append(StringBuilder text, object? value, SqlType type, string space)
+    private static void AppendJson(StringBuilder text, object? value, SqlType type, string space)
     {
         switch (value)
         {
@@ -80,25 +80,25 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
             case object?[] fields when type is StructType structType:
                 AppendList(text, '{', fields.Select((field, index) => (field, index)), '}', space, entry =>
                 {
-                    text.Append(Quoted(structType.Fields[entry.index].Name)).Append(':').Append(space);
-                    Append(text, entry.field, structType.Fields[entry.index].Type, space);
+                    text.Append(QuoteAsJson(structType.Fields[entry.index].Name)).Append(':').Append(space);
+                    AppendJson(text, entry.field, structType.Fields[entry.index].Type, space);
                 });
                 break;
             case IDictionary<object, object?> map when type is MapType mapType:
                 AppendList(text, '{', map, '}', space, entry =>
                 {
-                    text.Append(Quoted(Values.TextOf(entry.Key, mapType.Key))).Append(':').Append(space);
-                    Append(text, entry.Value, mapType.Value, space);
+                    text.Append(QuoteAsJson(Values.TextOf(entry.Key, mapType.Key))).Append(':').Append(space);
+                    AppendJson(text, entry.Value, mapType.Value, space);
                 });
                 break;
             case IList items when type is ArrayType arrayType && value is not byte[]:
-                AppendList(text, '[', items.Cast<object?>(), ']', space, item => Append(text, item, arrayType.Item, space));
+                AppendList(text, '[', items.Cast<object?>(), ']', space, item => AppendJson(text, item, arrayType.Item, space));
                 break;
             default:
-                var scalar = Scalar(value, type);
+                var scalar = FormatScalar(value, type);
                 // JSON has only finite numbers.
                 var needsQuotes = scalar is "NaN" or "Infinity" or "-Infinity";
-                text.Append(needsQuotes ? Quoted(scalar) : scalar);
+                text.Append(needsQuotes ? QuoteAsJson(scalar) : scalar);
                 break;
         }
     }
@@ -165,20 +165,20 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
         }
         else
         {
-            text.Append(": ").Append(value is null ? "null" : Scalar(value, type)).Append(' ');
+            text.Append(": ").Append(value is null ? "null" : FormatScalar(value, type)).Append(' ');
         }
     }
 
-    private static string Scalar(object value, SqlType type) => value switch
+    private static string FormatScalar(object value, SqlType type) => value switch
     {
         _ when type is DecimalType => Values.TextOf(value, type),
-        string text => Quoted(text),
-        byte[] bytes => Quoted(Convert.ToBase64String(bytes)),
+        string text => QuoteAsJson(text),
+        byte[] bytes => QuoteAsJson(Convert.ToBase64String(bytes)),
         bool flag => flag ? "true" : "false",
         double number => Values.TextOf(number),
-        float number => SqlJsonCodec.TextOf(number),
+        float number => SqlJsonCodec.FormatFloat(number),
         _ => Convert.ToString(value, CultureInfo.InvariantCulture)!,
     };
 
-    private static string Quoted(string text) => JsonSerializer.Serialize(text, EntityJson.Relaxed.String);
+    private static string QuoteAsJson(string text) => JsonSerializer.Serialize(text, EntityJson.Relaxed.String);
 }

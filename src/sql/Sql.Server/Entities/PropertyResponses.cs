@@ -6,23 +6,23 @@ namespace Milena.Sql.Server.Entities;
 /// <summary>Serves SHOW PROPERTIES.</summary>
 internal static class PropertyResponses
 {
-    private const string Query = "QUERY";
+    private const string QueryLevel = "QUERY";
 
     /// <summary>The settings that have an effect here, with their defaults. A session can change those at the level QUERY.</summary>
-    private static readonly Dictionary<string, (string? Default, string Level)> Known = new(StringComparer.OrdinalIgnoreCase)
+    private static readonly Dictionary<string, (string? Default, string Level)> KnownProperties = new(StringComparer.OrdinalIgnoreCase)
     {
-        ["auto.offset.reset"] = ("latest", Query),
-        ["commit.interval.ms"] = ("2000", Query),
-        ["num.stream.threads"] = ("1", Query),
-        ["ksql.assert.schema.default.timeout.ms"] = ("1000", Query),
-        ["ksql.assert.topic.default.timeout.ms"] = ("1000", Query),
-        ["ksql.fail.on.deserialization.error"] = ("false", Query),
-        ["ksql.functions.collect_list.limit"] = (null, Query),
-        ["ksql.functions.collect_set.limit"] = (null, Query),
-        ["ksql.output.topic.name.prefix"] = ("", Query),
-        ["ksql.persistence.default.format.key"] = ("KAFKA", Query),
-        ["ksql.persistence.default.format.value"] = (null, Query),
-        ["ksql.persistence.wrap.single.values"] = (null, Query),
+        ["auto.offset.reset"] = ("latest", QueryLevel),
+        ["commit.interval.ms"] = ("2000", QueryLevel),
+        ["num.stream.threads"] = ("1", QueryLevel),
+        ["ksql.assert.schema.default.timeout.ms"] = ("1000", QueryLevel),
+        ["ksql.assert.topic.default.timeout.ms"] = ("1000", QueryLevel),
+        ["ksql.fail.on.deserialization.error"] = ("false", QueryLevel),
+        ["ksql.functions.collect_list.limit"] = (null, QueryLevel),
+        ["ksql.functions.collect_set.limit"] = (null, QueryLevel),
+        ["ksql.output.topic.name.prefix"] = ("", QueryLevel),
+        ["ksql.persistence.default.format.key"] = ("KAFKA", QueryLevel),
+        ["ksql.persistence.default.format.value"] = (null, QueryLevel),
+        ["ksql.persistence.wrap.single.values"] = (null, QueryLevel),
         ["ksql.extension.dir"] = ("ext", "SERVER"),
         ["ksql.hidden.topics"] = (null, "SERVER"),
         ["ksql.logging.processing.rows.include"] = ("false", "SERVER"),
@@ -44,16 +44,16 @@ internal static class PropertyResponses
     public static Entity List(string text, SqlSettings settings, Session session)
     {
         var current = settings.With(session.Settings);
-        var names = Known.Keys.Union(current.All.Keys, StringComparer.OrdinalIgnoreCase).Order(StringComparer.Ordinal);
+        var names = KnownProperties.Keys.Union(current.All.Keys, StringComparer.OrdinalIgnoreCase).Order(StringComparer.Ordinal);
         var properties = new List<PropertyEntity>();
         var overriddenNames = new List<string>();
         var defaultNames = new List<string>();
         foreach (var name in names)
         {
-            var isKnown = Known.TryGetValue(name, out var known);
+            var isKnown = KnownProperties.TryGetValue(name, out var known);
             var value = current[name] ?? known.Default;
-            var level = LevelOf(name);
-            properties.Add(new PropertyEntity(name, "KSQL", Redactor.Shown(name, value), Editable: level == Query, level));
+            var level = GetLevel(name);
+            properties.Add(new PropertyEntity(name, "KSQL", Redactor.Shown(name, value), Editable: level == QueryLevel, level));
             if (current[name] != settings[name])
             {
                 overriddenNames.Add(name);
@@ -72,13 +72,13 @@ internal static class PropertyResponses
     /// Whether a setting is at the level SERVER or QUERY. Unknown <c>ksql.</c> settings belong to the server; a session can change
     /// other unknown settings.
     /// </summary>
-    private static string LevelOf(string name)
+    private static string GetLevel(string name)
     {
-        if (Known.TryGetValue(name, out var known))
+        if (KnownProperties.TryGetValue(name, out var known))
         {
             return known.Level;
         }
 
-        return name.StartsWith("ksql.", StringComparison.OrdinalIgnoreCase) ? "SERVER" : Query;
+        return name.StartsWith("ksql.", StringComparison.OrdinalIgnoreCase) ? "SERVER" : QueryLevel;
     }
 }

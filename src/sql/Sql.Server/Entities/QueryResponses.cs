@@ -12,32 +12,32 @@ namespace Milena.Sql.Server.Entities;
 /// <summary>Serves SHOW QUERIES and EXPLAIN.</summary>
 internal sealed class QueryResponses(IQueryView queries)
 {
-    private const string Error = "ERROR";
-    private const string IsRunning = "RUNNING";
+    private const string ErrorState = "ERROR";
+    private const string RunningState = "RUNNING";
     private const string Persistent = "PERSISTENT";
 
     /// <param name="status">Null for a query that runs nowhere.</param>
-    public static RunningQuery Running(Plan query, QueryStatus? status, bool isPersistent)
+    public static RunningQuery ToRunningQuery(Plan query, QueryStatus? status, bool isPersistent)
     {
         string[] sinks = isPersistent ? [query.Sink.Name] : [];
         string[] sinkTopics = isPersistent ? [query.Sink.Topic] : [];
         var nodeCountsByState = status?.ByNode.Values.CountBy(state => state).ToDictionary() ?? [];
         var queryType = isPersistent ? Persistent : "PUSH";
-        var overallState = StateOf(status?.ByNode) ?? IsRunning;
-        return new RunningQuery(TextOf(query), sinks, sinkTopics, query.Id, nodeCountsByState, queryType, overallState)
+        var overallState = SummarizeState(status?.ByNode) ?? RunningState;
+        return new RunningQuery(GetVisibleText(query), sinks, sinkTopics, query.Id, nodeCountsByState, queryType, overallState)
         {
-            DroppedRecords = DroppedOf(status),
+            DroppedRecords = FindDropReport(status),
             Health = status?.Health,
         };
     }
 
     public Entity List(string text, Catalog catalog) =>
-        new QueryList(text, [.. All(catalog).Select(entry => Running(entry.Query, queries.StatusOf(entry.Query.Id), entry.IsPersistent))]);
+        new QueryList(text, [.. ListAllQueries(catalog).Select(entry => ToRunningQuery(entry.Query, queries.StatusOf(entry.Query.Id), entry.IsPersistent))]);
 
     public async Task<Entity> DescribeAllAsync(string text, Catalog catalog, SqlSettings settings, CancellationToken cancellation)
     {
         var (descriptions, warnings) = await AddTasksAsync(
-            [.. All(catalog).Select(entry => Describe(entry.Query, entry.IsPersistent, settings))], cancellation);
+            [.. ListAllQueries(catalog).Select(entry => DescribeQuery(entry.Query, entry.IsPersistent, settings))], cancellation);
         return new QueryDescriptionList(text, descriptions) { Warnings = warnings };
     }
 
@@ -45,13 +45,13 @@ internal sealed class QueryResponses(IQueryView queries)
     public async Task<Entity> ExplainAsync(string text, string id, Catalog catalog, SqlSettings settings, CancellationToken cancellation)
     {
         // Ignore case: the ids of push queries have lower-case letters, but unquoted names are converted to upper case.
-        var (query, isPersistent) = All(catalog).FirstOrDefault(entry => entry.Query.Id.Equals(id, StringComparison.OrdinalIgnoreCase));
+        var (query, isPersistent) = ListAllQueries(catalog).FirstOrDefault(entry => entry.Query.Id.Equals(id, StringComparison.OrdinalIgnoreCase));
         if (query is null)
         {
             throw new SqlException($"No query has the id {id}. SHOW QUERIES lists the ids.");
         }
 
-        var (descriptions, warnings) = await AddTasksAsync([Describe(query, isPersistent, settings)], cancellation);
+        var (descriptions, warnings) = await AddTasksAsync([DescribeQuery(query, isPersistent, settings)], cancellation);
         return new QueryDescriptionEntity(text, descriptions[0]) { Warnings = warnings };
     }
 
@@ -63,7 +63,7 @@ internal sealed class QueryResponses(IQueryView queries)
         var creation = new QueryCreation(catalog, settings, new HostForPlans(schemas));
         var description = statement switch
         {
-            Select { Expression: { } expression } select => DescribeEnding(select, expression, catalog, settings),
+            Select { Expression: { } expression } select => DescribePull(select, expression, catalog, settings),
             Select select => DescribePush(select, PushPlan.Of(select, catalog, settings.Functions)),
             CreateAs { IsTable: true } create => DescribePersistent($"CTAS_{create.Name}", create, creation.Prepare(create)),
             CreateAs create => DescribePersistent($"CSAS_{create.Name}", create, creation.Prepare(create)),
@@ -74,7 +74,7 @@ internal sealed class QueryResponses(IQueryView queries)
         return new QueryDescriptionEntity(text, description);
     }
 
-    private static QueryDescription DescribeEnding(Select select, QueryExpression expression, Catalog catalog, SqlSettings settings)
+    private static QueryDescription DescribePull(Select select, QueryExpression expression, Catalog catalog, SqlSettings settings)
     {
         var sources = new List<Source>();
         Source FindAndRecordSource(string name)
@@ -107,19 +107,19 @@ internal sealed class QueryResponses(IQueryView queries)
     {
         var plan = push.Build("", select, new SqlSettings(), (_, _) => { });
         var results = plan.Sink with { Keys = [], Values = push.Columns };
-        return DescribePlan("", select, "PUSH", plan.Sources, results, plan.Topology.Describe(), StepsOf(plan with { Sink = results }));
+        return DescribePlan("", select, "PUSH", plan.Sources, results, plan.Topology.Describe(), FormatExecutionPlan(plan with { Sink = results }));
     }
 
-    private static string StepsOf(Plan query) => query.View is null ? StepsText.Of(query.Query, query.Sources, query.Sink) : LinesOf(query.Steps);
+    private static string FormatExecutionPlan(Plan query) => query.View is null ? StepsText.Of(query.Query, query.Sources, query.Sink) : JoinLines(query.Steps);
 
-    private static string LinesOf(IEnumerable<string> steps) => string.Concat(steps.Select(step => step + "\n"));
+    private static string JoinLines(IEnumerable<string> steps) => string.Concat(steps.Select(step => step + "\n"));
 
     private static QueryDescription DescribePersistent(string id, Statement statement, AddQuery add)
     {
         if (add.PlannedView is { } plannedView)
         {
             var (view, topology) = plannedView;
-            return DescribePlan(id, statement, Persistent, view.Sources, add.Sink, topology.Describe(), LinesOf(view.Steps));
+            return DescribePlan(id, statement, Persistent, view.Sources, add.Sink, topology.Describe(), JoinLines(view.Steps));
         }
 
         var planned = add.Planned!;
@@ -157,18 +157,18 @@ internal sealed class QueryResponses(IQueryView queries)
     private static bool HasHiddenSources(Plan query) =>
         query.Text.Length == 0 && (query.View is not null || query.Sources.Count <= query.Query.Joins.Count);
 
-    private static string TextOf(Plan query) => HasHiddenSources(query) ? "" : query.Text + ";";
+    private static string GetVisibleText(Plan query) => HasHiddenSources(query) ? "" : query.Text + ";";
 
-    private static DropReport? DroppedOf(QueryStatus? status) => status?.Dropped is { Total: > 0 } dropped ? dropped : null;
+    private static DropReport? FindDropReport(QueryStatus? status) => status?.Dropped is { Total: > 0 } dropped ? dropped : null;
 
-    private static string? StateOf(IReadOnlyDictionary<string, string>? byNode)
+    private static string? SummarizeState(IReadOnlyDictionary<string, string>? byNode)
     {
         if (byNode is null || byNode.Count == 0)
         {
             return null;
         }
 
-        return byNode.Values.Contains(Error) ? Error : IsRunning;
+        return byNode.Values.Contains(ErrorState) ? ErrorState : RunningState;
     }
 
     /// <summary>If the cluster does not respond, the descriptions lack only their tasks, and a warning is added.</summary>
@@ -186,7 +186,7 @@ internal sealed class QueryResponses(IQueryView queries)
         }
     }
 
-    private QueryDescription Describe(Plan query, bool isPersistent, SqlSettings settings)
+    private QueryDescription DescribeQuery(Plan query, bool isPersistent, SqlSettings settings)
     {
         var status = queries.StatusOf(query.Id);
         var topology = "";
@@ -194,7 +194,7 @@ internal sealed class QueryResponses(IQueryView queries)
         if (!HasHiddenSources(query))
         {
             topology = query.Topology.Describe();
-            steps = StepsOf(query);
+            steps = FormatExecutionPlan(query);
         }
 
         string[] sinks = isPersistent ? [query.Sink.Name] : [];
@@ -204,7 +204,7 @@ internal sealed class QueryResponses(IQueryView queries)
             .ToDictionary();
         return new QueryDescription(
             query.Id,
-            TextOf(query),
+            GetVisibleText(query),
             query.Sink.Window?.Kind,
             FieldInfo.Of(query.Sink),
             [.. query.Sources.Select(source => source.Name)],
@@ -217,14 +217,14 @@ internal sealed class QueryResponses(IQueryView queries)
             status?.Errors ?? [],
             TasksMetadata: [],
             status?.Group ?? "",
-            StateOf(status?.ByNode))
+            SummarizeState(status?.ByNode))
         {
-            DroppedRecords = DroppedOf(status),
+            DroppedRecords = FindDropReport(status),
             Health = status?.Health,
         };
     }
 
-    private IEnumerable<(Plan Query, bool IsPersistent)> All(Catalog catalog) =>
+    private IEnumerable<(Plan Query, bool IsPersistent)> ListAllQueries(Catalog catalog) =>
         catalog.Queries.Select(query => (query, true)).Concat(queries.PushQueries.Select(query => (query, false)));
 
     /// <summary>A host for EXPLAIN. It reports that every topic exists, so that none is created.</summary>
@@ -234,21 +234,21 @@ internal sealed class QueryResponses(IQueryView queries)
 
         public int? PartitionsOf(string topic) => 1;
 
-        public void CreateTopic(string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string> settings) => throw Rejection();
+        public void CreateTopic(string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string> settings) => throw CreateReadOnlyError();
 
-        public void DeleteTopic(string topic) => throw Rejection();
+        public void DeleteTopic(string topic) => throw CreateReadOnlyError();
 
-        public void Start(Plan plan) => throw Rejection();
+        public void Start(Plan plan) => throw CreateReadOnlyError();
 
-        public void Stop(string query) => throw Rejection();
+        public void Stop(string query) => throw CreateReadOnlyError();
 
-        public void Pause(string query) => throw Rejection();
+        public void Pause(string query) => throw CreateReadOnlyError();
 
-        public void Resume(Plan plan) => throw Rejection();
+        public void Resume(Plan plan) => throw CreateReadOnlyError();
 
-        public void Write(string topic, byte[]? key, byte[]? value, long timestampMs) => throw Rejection();
+        public void Write(string topic, byte[]? key, byte[]? value, long timestampMs) => throw CreateReadOnlyError();
 
-        private static InvalidOperationException Rejection() => new("A query that is only explained changes nothing.");
+        private static InvalidOperationException CreateReadOnlyError() => new("A query that is only explained changes nothing.");
     }
 
     private sealed class NoTopics : ITopicReader

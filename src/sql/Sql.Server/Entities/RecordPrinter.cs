@@ -11,29 +11,29 @@ internal sealed class RecordPrinter
 {
     private readonly Guess _keys;
     private readonly Guess _values;
-    private string? _shownKeys;
-    private string? _shownValues;
+    private string? _reportedKeyFormats;
+    private string? _reportedValueFormats;
 
     /// <param name="registry">Null if there is no schema registry.</param>
     public RecordPrinter(ISchemaRegistry? registry)
     {
-        _keys = new Guess(PrintableFormat.OfKeys(registry));
-        _values = new Guess(PrintableFormat.OfValues(registry));
+        _keys = new Guess(PrintableFormat.CreateKeyFormats(registry));
+        _values = new Guess(PrintableFormat.CreateValueFormats(registry));
     }
 
     /// <summary>Lines that name the possible key and value formats, if these have changed since the last call.</summary>
-    public IEnumerable<string> NewFormats()
+    public IEnumerable<string> ReportChangedFormats()
     {
-        if (_shownKeys != _keys.Names)
+        if (_reportedKeyFormats != _keys.Names)
         {
-            _shownKeys = _keys.Names;
-            yield return $"Key format: {_shownKeys}";
+            _reportedKeyFormats = _keys.Names;
+            yield return $"Key format: {_reportedKeyFormats}";
         }
 
-        if (_shownValues != _values.Names)
+        if (_reportedValueFormats != _values.Names)
         {
-            _shownValues = _values.Names;
-            yield return $"Value format: {_shownValues}";
+            _reportedValueFormats = _values.Names;
+            yield return $"Value format: {_reportedValueFormats}";
         }
     }
 
@@ -43,8 +43,8 @@ internal sealed class RecordPrinter
         // Examine the whole batch first, so that a format that a later record rules out is not used for the first lines.
         foreach (var record in records)
         {
-            await _keys.LearnAsync(record.Key, cancellation);
-            await _values.LearnAsync(record.Value, cancellation);
+            await _keys.RuleOutFormatsAsync(record.Key, cancellation);
+            await _values.RuleOutFormatsAsync(record.Value, cancellation);
         }
 
         var lines = new List<string>(records.Count);
@@ -71,7 +71,7 @@ internal sealed class RecordPrinter
 
     private sealed class Guess(IEnumerable<PrintableFormat> formats)
     {
-        private readonly List<PrintableFormat> _left = [.. formats];
+        private readonly List<PrintableFormat> _candidates = [.. formats];
         private bool _hasData;
 
         /// <summary>The names of the possible formats. The last format is omitted, because it matches any bytes.</summary>
@@ -84,16 +84,16 @@ internal sealed class RecordPrinter
                     return "unknown (no data yet)";
                 }
 
-                if (_left.Count <= 1)
+                if (_candidates.Count <= 1)
                 {
                     return "unknown (neither UTF-8 text nor another format that PRINT reads)";
                 }
 
-                return string.Join(" or ", _left.SkipLast(1).Select(format => format.Name));
+                return string.Join(" or ", _candidates.SkipLast(1).Select(format => format.Name));
             }
         }
 
-        public async ValueTask LearnAsync(byte[]? data, CancellationToken cancellation)
+        public async ValueTask RuleOutFormatsAsync(byte[]? data, CancellationToken cancellation)
         {
             if (data is null)
             {
@@ -101,11 +101,11 @@ internal sealed class RecordPrinter
             }
 
             _hasData = true;
-            for (var i = _left.Count - 2; i >= 0; i--)
+            for (var i = _candidates.Count - 2; i >= 0; i--)
             {
-                if (await _left[i].Print(data, cancellation) is null)
+                if (await _candidates[i].Print(data, cancellation) is null)
                 {
-                    _left.RemoveAt(i);
+                    _candidates.RemoveAt(i);
                 }
             }
         }
@@ -117,7 +117,7 @@ internal sealed class RecordPrinter
                 return "<null>";
             }
 
-            return await _left[0].Print(data, cancellation) ?? "<Failed to deserialize>";
+            return await _candidates[0].Print(data, cancellation) ?? "<Failed to deserialize>";
         }
     }
 }

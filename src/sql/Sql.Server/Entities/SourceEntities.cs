@@ -109,6 +109,6 @@ internal sealed record SchemaInfo(
     private static bool IsNestedTooDeeply(SqlType type, int capacity)
     {
         var ownLevels = type is StructType ? Nesting.OfStruct : 1;
-        return capacity <= ownLevels && Nesting.Of(type) > capacity;
+        return capacity <= ownLevels && Nesting.GetDepth(type) > capacity;
     }
 }

@@ -10,13 +10,13 @@ internal sealed class SourceResponses(IQueryView queries, ITopicView topics)
 {
     public static Entity List(string text, bool isTable, Catalog catalog)
     {
-        var sources = Of(catalog, isTable).Select(SourceInfo.Of).ToList();
+        var sources = ListSources(catalog, isTable).Select(SourceInfo.Of).ToList();
         return isTable ? new TableList(text, sources) : new StreamList(text, sources);
     }
 
     public async Task<Entity> DescribeAllAsync(string text, ShowSources show, Catalog catalog, CancellationToken cancellation)
     {
-        var (descriptions, warnings) = await DescribeAsync([.. Of(catalog, show.IsTable)], show.IsExtended, catalog, cancellation);
+        var (descriptions, warnings) = await DescribeAsync([.. ListSources(catalog, show.IsTable)], show.IsExtended, catalog, cancellation);
         return new SourceDescriptionList(text, descriptions) { Warnings = warnings };
     }
 
@@ -59,11 +59,11 @@ internal sealed class SourceResponses(IQueryView queries, ITopicView topics)
 
     private static string GetTypeName(Source source) => source.IsTable ? "TABLE" : "STREAM";
 
-    private static IEnumerable<Source> Of(Catalog catalog, bool isTable) =>
+    private static IEnumerable<Source> ListSources(Catalog catalog, bool isTable) =>
         catalog.Sources.Values.Where(source => source.IsTable == isTable).OrderBy(source => source.Name, StringComparer.Ordinal);
 
     /// <summary>The sums of all nodes as one line, with the time of the last record; empty if nothing was counted.</summary>
-    private static string SumsOf(IEnumerable<HostStatistic> counts, string timeLabel)
+    private static string FormatTotals(IEnumerable<HostStatistic> counts, string timeLabel)
     {
         if (!counts.Any())
         {
@@ -132,11 +132,11 @@ internal sealed class SourceResponses(IQueryView queries, ITopicView topics)
             var errorCounts = topicCounts.Where(IsErrorCount).ToList();
             var recordCounts = topicCounts.Where(count => !IsErrorCount(count)).ToList();
             var topic = topicsByName.GetValueOrDefault(source.Topic);
-            return Describe(source, [.. readers.Select(Running)], [.. writers.Select(Running)], topic) with
+            return Describe(source, [.. readers.Select(ToRunningQuery)], [.. writers.Select(ToRunningQuery)], topic) with
             {
                 Extended = isExtended,
-                Statistics = SumsOf(recordCounts, "last-message"),
-                ErrorStats = SumsOf(errorCounts, "last-failed"),
+                Statistics = FormatTotals(recordCounts, "last-message"),
+                ErrorStats = FormatTotals(errorCounts, "last-failed"),
                 ClusterStatistics = recordCounts,
                 ClusterErrorStats = errorCounts,
                 QueryOffsetSummaries = [.. writers.Where(query => offsets.ContainsKey(query.Id)).Select(query => offsets[query.Id])],
@@ -148,5 +148,5 @@ internal sealed class SourceResponses(IQueryView queries, ITopicView topics)
     private static bool IsErrorCount(HostStatistic count) =>
         count.Name.StartsWith(HostStatistic.Failed, StringComparison.Ordinal);
 
-    private RunningQuery Running(Plan query) => QueryResponses.Running(query, queries.StatusOf(query.Id), isPersistent: true);
+    private RunningQuery ToRunningQuery(Plan query) => QueryResponses.ToRunningQuery(query, queries.StatusOf(query.Id), isPersistent: true);
 }

@@ -24,16 +24,16 @@ internal sealed class TopicPrinter(MilenaClient client, ISchemaRegistry? registr
         }
         catch (ClientException e) when (e.Code is ErrorCode.UnknownTopicOrPartition or ErrorCode.InvalidTopicException)
         {
-            throw await UnknownAsync(print.Topic, maySee, cancellation);
+            throw await CreateUnknownTopicErrorAsync(print.Topic, maySee, cancellation);
         }
 
         var startOffsets = foundOffsets.ToDictionary(
             found => new TopicPartition(print.Topic, found.Key), found => found.Value.Offset ?? 0);
-        return LinesAsync(print, BatchesAsync(startOffsets, cancellation), registry, cancellation);
+        return FormatLinesAsync(print, ConsumeBatchesAsync(startOffsets, cancellation), registry, cancellation);
     }
 
     /// <param name="batches">Records as they come.</param>
-    internal static async IAsyncEnumerable<string> LinesAsync(
+    internal static async IAsyncEnumerable<string> FormatLinesAsync(
         PrintTopic print, IAsyncEnumerable<IReadOnlyList<PrintedRecord>> batches, ISchemaRegistry? registry,
         [EnumeratorCancellation] CancellationToken cancellation)
     {
@@ -48,7 +48,7 @@ internal sealed class TopicPrinter(MilenaClient client, ISchemaRegistry? registr
         await foreach (var batch in batches.WithCancellation(cancellation))
         {
             var lines = await printer.PrintAsync(batch, cancellation);
-            foreach (var format in printer.NewFormats())
+            foreach (var format in printer.ReportChangedFormats())
             {
                 yield return format;
             }
@@ -72,7 +72,7 @@ internal sealed class TopicPrinter(MilenaClient client, ISchemaRegistry? registr
         }
     }
 
-    private async IAsyncEnumerable<IReadOnlyList<PrintedRecord>> BatchesAsync(
+    private async IAsyncEnumerable<IReadOnlyList<PrintedRecord>> ConsumeBatchesAsync(
         IReadOnlyDictionary<TopicPartition, long> startOffsets, [EnumeratorCancellation] CancellationToken cancellation)
     {
         await using var consumer = client.CreateConsumer<byte[], byte[]>();
@@ -85,7 +85,7 @@ internal sealed class TopicPrinter(MilenaClient client, ISchemaRegistry? registr
         }
     }
 
-    private async Task<SqlException> UnknownAsync(string name, Func<string, bool> maySee, CancellationToken cancellation)
+    private async Task<SqlException> CreateUnknownTopicErrorAsync(string name, Func<string, bool> maySee, CancellationToken cancellation)
     {
         var similar = (await client.Admin.ListTopicsAsync(includeInternal: true, cancellation))
             .Where(other => other.Name.Equals(name, StringComparison.OrdinalIgnoreCase) && maySee(other.Name))

@@ -8,7 +8,7 @@ namespace Milena.Sql.Server.Entities;
 internal static class TopicResponses
 {
     /// <summary>The internal topics of SQL and of other programs.</summary>
-    private const string UsuallyHidden =
+    private const string DefaultHiddenTopics =
         "_confluent.*,__confluent.*,__consumer_offsets,__transaction_state,__share_group_state,_schemas,_schemas_keys";
 
     private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(1);
@@ -16,7 +16,7 @@ internal static class TopicResponses
     /// <exception cref="SqlException"><c>ksql.hidden.topics</c> is no list of patterns.</exception>
     public static async Task<Entity> ListAsync(string text, ShowTopics show, ITopicView topics, SqlSettings settings, CancellationToken cancellation)
     {
-        var hidden = show.IsAll ? null : HiddenBy(settings);
+        var hidden = show.IsAll ? null : CreateHiddenTopicsPattern(settings);
         var allTopics = await topics.ListAsync(cancellation);
         var visibleTopics = allTopics.Where(topic => hidden is null || !hidden.IsMatch(topic.Name)).ToList();
         if (!show.IsExtended)
@@ -37,9 +37,9 @@ internal static class TopicResponses
 
     /// <summary>Matches the topics that lists leave out.</summary>
     /// <exception cref="SqlException"><c>ksql.hidden.topics</c> is no list of patterns.</exception>
-    public static Regex HiddenBy(SqlSettings settings)
+    public static Regex CreateHiddenTopicsPattern(SqlSettings settings)
     {
-        var patterns = settings["ksql.hidden.topics"] ?? UsuallyHidden;
+        var patterns = settings["ksql.hidden.topics"] ?? DefaultHiddenTopics;
         try
         {
             var alternatives = patterns

@@ -17,7 +17,7 @@ internal static class CopiedQueries
         var view = resumedQueries.FirstOrDefault(query => query is { IsUnstartedCopy: true, View: not null });
         if (resume.Id is not null && view is not null)
         {
-            throw new SqlException($"The query {view.Id} came by a mirror. {ViewAdvice(view)}");
+            throw new SqlException($"The query {view.Id} came by a mirror. {FormatViewAdvice(view)}");
         }
 
         var groups = resumedQueries.Where(NeedsNewGroup)
@@ -25,7 +25,7 @@ internal static class CopiedQueries
         return groups.Count > 0 ? resume with { NewGroups = groups } : resume;
     }
 
-    public static string ViewAdvice(Plan query) =>
+    public static string FormatViewAdvice(Plan query) =>
         $"Its state is not copied, and its rows cannot be continued without it. After the cutover of {query.Sink.Topic}, drop {query.Sink.Name} "
             + "with its topic, and create it again.";
 

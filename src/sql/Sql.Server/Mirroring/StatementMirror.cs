@@ -41,26 +41,26 @@ public sealed class StatementMirror(
 
     private const int MaxSubjectLength = 100;
 
-    private readonly SqlOptions _theirs = new() { ServiceId = sourceServiceId };
-    private readonly Lazy<FunctionCatalog> _functions = new(() => SqlNode.FunctionsOf(options, NullLogger.Instance));
+    private readonly SqlOptions _sourceOptions = new() { ServiceId = sourceServiceId };
+    private readonly Lazy<FunctionCatalog> _functions = new(() => SqlNode.LoadFunctions(options, NullLogger.Instance));
 
     /// <summary>The source's statements that this cluster's topic lacks.</summary>
     private readonly List<(string Origin, Replayed Statement, Effect Effect)> _pending = [];
 
     /// <summary>By name: why a statement cannot be carried out here.</summary>
     private readonly Dictionary<string, string> _failures = [];
-    private readonly Dictionary<string, DateTimeOffset> _created = [];
+    private readonly Dictionary<string, DateTimeOffset> _creationTimesByQuery = [];
 
     /// <summary>The names that a mirror has created here.</summary>
-    private readonly HashSet<string> _copied = [];
+    private readonly HashSet<string> _mirroredNames = [];
 
     /// <summary>The names that this cluster has created, changed or started.</summary>
-    private readonly HashSet<string> _taken = [];
+    private readonly HashSet<string> _locallyOwnedNames = [];
 
     /// <summary>By query: its offsets at the source in the last round.</summary>
-    private readonly Dictionary<string, IReadOnlyDictionary<TopicPartition, long>> _seen = [];
-    private StatementReplay? _source;
-    private StatementReplay? _own;
+    private readonly Dictionary<string, IReadOnlyDictionary<TopicPartition, long>> _previousOffsets = [];
+    private StatementReplay? _sourceReplay;
+    private StatementReplay? _localReplay;
 
     /// <param name="topics">The mirror's topics, by name.</param>
     /// <exception cref="SqlException">One of the clusters has no command topic.</exception>
@@ -72,7 +72,7 @@ public sealed class StatementMirror(
         _pending.RemoveAll(entry => localReplay.Origins.Contains(entry.Origin));
         foreach (var (origin, statement, effect) in _pending)
         {
-            if (WhyNot(effect, topics) is { } reason)
+            if (FindReasonNotToCopy(effect, topics) is { } reason)
             {
                 notes.Add(new(effect.Name, $"A statement of the source is not copied: {reason}."));
                 continue;
@@ -85,22 +85,22 @@ public sealed class StatementMirror(
                 RemoveSource remove => remove with { DeletesTopic = false, Topic = null },
                 var other => other,
             };
-            await WriteAsync(statement.Record.Key ?? "", statement.Command! with { Plan = null }, change, origin, cancellation);
+            await WriteCommandAsync(statement.Record.Key ?? "", statement.Command! with { Plan = null }, change, origin, cancellation);
         }
 
-        await localReplay.CatchUpAsync(own, TrackLocal, cancellation);
+        await localReplay.CatchUpAsync(own, TrackLocalStatement, cancellation);
         notes.AddRange(
             _failures.Select(failure => new StatementNote(failure.Key, $"The statement cannot be carried out here. {failure.Value}", true)));
         foreach (var query in localReplay.Catalog.Queries.Where(IsAwaitingHandover))
         {
             var original = sourceReplay.Catalog.Queries.FirstOrDefault(plan => plan.Id == query.Id);
-            var isFromThisSource = original is not null || _created.ContainsKey(query.Id);
+            var isFromThisSource = original is not null || _creationTimesByQuery.ContainsKey(query.Id);
             if (!isFromThisSource)
             {
                 continue;
             }
 
-            var note = await HandOverAsync(query, original, topics, cancellation);
+            var note = await HandOverQueryAsync(query, original, topics, cancellation);
             if (note is not null)
             {
                 notes.Add(note);
@@ -110,10 +110,10 @@ public sealed class StatementMirror(
         foreach (var query in localReplay.Catalog.Queries)
         {
             var name = StatementReplay.NameOf(query);
-            var isTakenOver = _copied.Contains(name) && _taken.Contains(name);
+            var isTakenOver = _mirroredNames.Contains(name) && _locallyOwnedNames.Contains(name);
             if (isTakenOver && topics.GetValueOrDefault(query.Sink.Topic) is { IsWritable: false })
             {
-                notes.Add(NoteEarlyStart(query));
+                notes.Add(CreateEarlyStartNote(query));
             }
         }
 
@@ -128,8 +128,8 @@ public sealed class StatementMirror(
         var (sourceReplay, _) = await CatchUpAsync(cancellation);
         foreach (var query in sourceReplay.Catalog.Queries.Where(query => !query.IsPaused && topics.Contains(query.Sink.Topic)))
         {
-            if (await QueryPosition.HasMembersAsync(source.Admin, _theirs.GroupBefore(query), cancellation)
-                || await QueryPosition.HasMembersAsync(source.Admin, _theirs.GroupOf(query), cancellation))
+            if (await QueryPosition.HasMembersAsync(source.Admin, _sourceOptions.GetKsqlGroup(query), cancellation)
+                || await QueryPosition.HasMembersAsync(source.Admin, _sourceOptions.GroupOf(query), cancellation))
             {
                 running.Add(query.Id);
             }
@@ -138,7 +138,7 @@ public sealed class StatementMirror(
         return running;
     }
 
-    private static StatementNote NoteEarlyStart(Plan query)
+    private static StatementNote CreateEarlyStartNote(Plan query)
     {
         var advice = query.IsPaused ? "" : " It cannot write until then: PAUSE it here.";
         var text = "The query was started or changed here, so its offsets are no longer copied. After the cutover of "
@@ -161,53 +161,53 @@ public sealed class StatementMirror(
     private bool IsAwaitingHandover(Plan query)
     {
         var name = StatementReplay.NameOf(query);
-        return query.IsPaused && _copied.Contains(name) && !_taken.Contains(name);
+        return query.IsPaused && _mirroredNames.Contains(name) && !_locallyOwnedNames.Contains(name);
     }
 
     private async Task<(StatementReplay Source, StatementReplay Local)> CatchUpAsync(CancellationToken cancellation)
     {
-        var sourceTopic = await StateTopics.FindAsync(source.Admin, _theirs.CommandTopic, cancellation)
-            ?? throw new SqlException($"The source has no topic {_theirs.CommandTopic}. Is '{sourceServiceId}' the ksql.service.id of its servers?");
+        var sourceTopic = await StateTopics.FindAsync(source.Admin, _sourceOptions.CommandTopic, cancellation)
+            ?? throw new SqlException($"The source has no topic {_sourceOptions.CommandTopic}. Is '{sourceServiceId}' the ksql.service.id of its servers?");
         var localTopic = await StateTopics.FindAsync(own.Admin, options.CommandTopic, cancellation)
             ?? throw new SqlException($"This cluster has no topic {options.CommandTopic}: none of its nodes serves SQL.");
-        if (_source?.TopicId != sourceTopic.Id || _own?.TopicId != localTopic.Id)
+        if (_sourceReplay?.TopicId != sourceTopic.Id || _localReplay?.TopicId != localTopic.Id)
         {
             _pending.Clear();
             _failures.Clear();
-            _copied.Clear();
-            _taken.Clear();
-            _source = new(_theirs.CommandTopic, sourceTopic.Id, schemas, _theirs.Settings, _functions.Value, isSource: true);
-            _own = new(options.CommandTopic, localTopic.Id, schemas, options.Settings, _functions.Value, isSource: false);
+            _mirroredNames.Clear();
+            _locallyOwnedNames.Clear();
+            _sourceReplay = new(_sourceOptions.CommandTopic, sourceTopic.Id, schemas, _sourceOptions.Settings, _functions.Value, isSource: true);
+            _localReplay = new(options.CommandTopic, localTopic.Id, schemas, options.Settings, _functions.Value, isSource: false);
         }
 
-        await _source!.CatchUpAsync(source, TrackSource, cancellation);
-        await _own!.CatchUpAsync(own, TrackLocal, cancellation);
-        return (_source, _own);
+        await _sourceReplay!.CatchUpAsync(source, TrackSourceStatement, cancellation);
+        await _localReplay!.CatchUpAsync(own, TrackLocalStatement, cancellation);
+        return (_sourceReplay, _localReplay);
     }
 
-    private void TrackSource(Replayed statement)
+    private void TrackSourceStatement(Replayed statement)
     {
-        OnFailure(statement);
+        UpdateFailures(statement);
         // PAUSE and RESUME are not copied: a query is paused at the source in order to move it, and this cluster
         // decides when it runs here.
         var effects = statement.Effects.Where(effect => effect.Change is not PauseOrResume && effect.Name != ProcessingLog);
         foreach (var (index, effect) in effects.Index())
         {
-            var origin = $"{sourceServiceId}:{_source!.TopicId}:{statement.Record.Offset}:{index}";
+            var origin = $"{sourceServiceId}:{_sourceReplay!.TopicId}:{statement.Record.Offset}:{index}";
             _pending.Add((origin, statement, effect));
             if (effect.Change is AddQuery add)
             {
-                _created.TryAdd(add.Id!, statement.Record.Timestamp);
+                _creationTimesByQuery.TryAdd(add.Id!, statement.Record.Timestamp);
             }
         }
     }
 
-    private void TrackLocal(Replayed statement)
+    private void TrackLocalStatement(Replayed statement)
     {
         var isMirrored = statement.Origin is not null;
         if (isMirrored)
         {
-            OnFailure(statement);
+            UpdateFailures(statement);
         }
 
         foreach (var effect in statement.Effects)
@@ -215,25 +215,25 @@ public sealed class StatementMirror(
             var isDrop = effect.Change is RemoveSource or RemoveType;
             if (isMirrored && isDrop)
             {
-                _copied.Remove(effect.Name);
+                _mirroredNames.Remove(effect.Name);
             }
             else if (isMirrored && effect.Change is not PauseOrResume)
             {
-                _copied.Add(effect.Name);
+                _mirroredNames.Add(effect.Name);
             }
-            else if (isDrop && !_copied.Contains(effect.Name))
+            else if (isDrop && !_mirroredNames.Contains(effect.Name))
             {
-                _taken.Remove(effect.Name);
+                _locallyOwnedNames.Remove(effect.Name);
             }
             else
             {
-                _taken.Add(effect.Name);
+                _locallyOwnedNames.Add(effect.Name);
             }
         }
     }
 
     /// <summary>Remembers a failed statement until a later one of its name succeeds or drops it. Keys are like <c>stream/`A`/create</c>.</summary>
-    private void OnFailure(Replayed statement)
+    private void UpdateFailures(Replayed statement)
     {
         var parts = (statement.Record.Key ?? "").Trim('"').Split('/');
         var name = parts is [_, var entity, ..] ? entity.Trim('`') : $"statement {statement.Record.Offset}";
@@ -248,19 +248,19 @@ public sealed class StatementMirror(
         }
     }
 
-    private string? WhyNot(Effect effect, IReadOnlyDictionary<string, MirroredSqlTopic> topics)
+    private string? FindReasonNotToCopy(Effect effect, IReadOnlyDictionary<string, MirroredSqlTopic> topics)
     {
-        if (_taken.Contains(effect.Name))
+        if (_locallyOwnedNames.Contains(effect.Name))
         {
             return "this cluster has made, changed or started what it is about";
         }
 
-        if (effect.Uses.FirstOrDefault(name => _taken.Contains(name) && !_copied.Contains(name)) is { } localName)
+        if (effect.Uses.FirstOrDefault(name => _locallyOwnedNames.Contains(name) && !_mirroredNames.Contains(name)) is { } localName)
         {
             return $"this cluster has its own {localName}";
         }
 
-        if (_copied.Contains(effect.Name) && topics.GetValueOrDefault(effect.Topic ?? "") is { IsWritable: true })
+        if (_mirroredNames.Contains(effect.Name) && topics.GetValueOrDefault(effect.Topic ?? "") is { IsWritable: true })
         {
             return $"{effect.Topic} is cut over";
         }
@@ -271,7 +271,7 @@ public sealed class StatementMirror(
     /// <summary>Copies the offsets of a paused query, and resumes it if they are final.</summary>
     /// <param name="original">Null if the source no longer has the query.</param>
     /// <returns>Null if it is resumed.</returns>
-    private async Task<StatementNote?> HandOverAsync(
+    private async Task<StatementNote?> HandOverQueryAsync(
         Plan query, Plan? original, IReadOnlyDictionary<string, MirroredSqlTopic> topics, CancellationToken cancellation)
     {
         var id = query.Id;
@@ -289,7 +289,7 @@ public sealed class StatementMirror(
 
         if (query.View is not null)
         {
-            return new(id, $"The query stays paused. {CopiedQueries.ViewAdvice(query)}", isCutOver);
+            return new(id, $"The query stays paused. {CopiedQueries.FormatViewAdvice(query)}", isCutOver);
         }
 
         if (query.Topology.Stores.Count > 0 || query.Topology.InternalTopics.Count > 0)
@@ -307,19 +307,19 @@ public sealed class StatementMirror(
         }
 
         // Check for members before reading the offsets: only then are the offsets of an empty group final.
-        var group = _theirs.GroupBefore(original);
+        var group = _sourceOptions.GetKsqlGroup(original);
         var hasMembers = await QueryPosition.HasMembersAsync(source.Admin, group, cancellation);
-        var position = await QueryPosition.ReadAsync(source.Admin, group, original, _created[id], cancellation);
+        var position = await QueryPosition.ReadAsync(source.Admin, group, original, _creationTimesByQuery[id], cancellation);
         var (isSet, pending) = await writeOffsets(options.GroupOf(query), position.Offsets, query.Sink.Topic, cancellation);
         // A query that ksqlDB has paused stays in its group, and commits once more.
         var isPausedAndStable = original.IsPaused
-            && _seen.TryGetValue(id, out var previousOffsets)
+            && _previousOffsets.TryGetValue(id, out var previousOffsets)
             && previousOffsets.ToHashSet().SetEquals(position.Offsets);
         var areOffsetsFinal = !hasMembers || isPausedAndStable;
-        _seen.Remove(id);
+        _previousOffsets.Remove(id);
         if (original.IsPaused)
         {
-            _seen[id] = position.Offsets;
+            _previousOffsets[id] = position.Offsets;
         }
 
         if (!isCutOver || !areOffsetsFinal || !isSet)
@@ -335,11 +335,11 @@ public sealed class StatementMirror(
         }
 
         var command = Command.Of(resume, new Dictionary<string, string>(), options.Settings);
-        await WriteAsync($"resume/{id}/execute", command, new PauseOrResume(id, IsPaused: false), $"resume:{query.Group}", cancellation);
+        await WriteCommandAsync($"resume/{id}/execute", command, new PauseOrResume(id, IsPaused: false), $"resume:{query.Group}", cancellation);
         return null;
     }
 
-    private async Task WriteAsync(string key, Command command, Change change, string origin, CancellationToken cancellation) =>
+    private async Task WriteCommandAsync(string key, Command command, Change change, string origin, CancellationToken cancellation) =>
         await own.SendAsync(
             options.CommandTopic,
             key,

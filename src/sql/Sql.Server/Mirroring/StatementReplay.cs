@@ -30,7 +30,7 @@ internal sealed class StatementReplay(
 {
     private readonly TopicPartition _partition = new(topic, 0);
     private Engine? _engine;
-    private long _next;
+    private long _nextOffset;
 
     public Guid TopicId => topicId;
 
@@ -50,32 +50,32 @@ internal sealed class StatementReplay(
     {
         await using var consumer = client.CreateConsumer<string, byte[]>(null, QueryOptions.Reading);
         var end = (await consumer.EndOffsetsAsync([_partition], cancellation))[_partition];
-        if (_next >= end)
+        if (_nextOffset >= end)
         {
             return;
         }
 
-        _next = Math.Max(_next, (await consumer.BeginningOffsetsAsync([_partition], cancellation))[_partition]);
-        consumer.Assign(new Dictionary<TopicPartition, long> { [_partition] = _next });
-        while (_next < end)
+        _nextOffset = Math.Max(_nextOffset, (await consumer.BeginningOffsetsAsync([_partition], cancellation))[_partition]);
+        consumer.Assign(new Dictionary<TopicPartition, long> { [_partition] = _nextOffset });
+        while (_nextOffset < end)
         {
             foreach (var record in await consumer.PollAsync(cancellation))
             {
                 var origin = CommandRecord.OriginOf(record);
                 if (origin is null)
                 {
-                    replayed(Apply(record, origin: null));
+                    replayed(ApplyRecord(record, origin: null));
                 }
                 else if (!Origins.Contains(origin))
                 {
-                    replayed(Apply(record, origin));
+                    replayed(ApplyRecord(record, origin));
                     Origins.Add(origin);
                 }
 
-                _next = record.Offset + 1;
+                _nextOffset = record.Offset + 1;
             }
 
-            _next = consumer.Position(_partition) ?? _next;
+            _nextOffset = consumer.Position(_partition) ?? _nextOffset;
         }
     }
 
@@ -105,19 +105,19 @@ internal sealed class StatementReplay(
     {
     }
 
-    private Replayed Apply(ConsumedRecord<string, byte[]> record, string? origin)
+    private Replayed ApplyRecord(ConsumedRecord<string, byte[]> record, string? origin)
     {
         var before = Catalog;
         try
         {
             var (command, statement, change) = CommandRecord.Read(record, Engine);
-            if (isSource && change is AddQuery { Id: null } add && SavedIdOf(command) is { } id)
+            if (isSource && change is AddQuery { Id: null } add && FindKsqlQueryId(command) is { } id)
             {
                 change = add with { Id = id };
             }
 
             var startedQuery = change is null ? null : Engine.Apply(change, record.Offset, statement.Text);
-            return new Replayed(record, origin, command, [.. EffectsOf(change, before, startedQuery)], null);
+            return new Replayed(record, origin, command, [.. GetEffects(change, before, startedQuery)], null);
         }
         catch (Exception e) when (e is not LaterVersionException && !FailureClassifier.IsTransient(e))
         {
@@ -125,7 +125,7 @@ internal sealed class StatementReplay(
         }
     }
 
-    private static IEnumerable<Effect> EffectsOf(Change? change, Catalog before, Plan? startedQuery) => change switch
+    private static IEnumerable<Effect> GetEffects(Change? change, Catalog before, Plan? startedQuery) => change switch
     {
         AddSource add => [new(add.Source.Name, add.Source.Topic, add, [])],
         AlterColumns alter => [new(alter.Source.Name, alter.Source.Topic, alter, [])],
@@ -151,7 +151,7 @@ internal sealed class StatementReplay(
         catalog.Queries.Where(query => id is null || query.Id == id);
 
     /// <summary>ksqlDB derives a query's id from the previous statement, so the record's offset does not give it.</summary>
-    private static string? SavedIdOf(Command command)
+    private static string? FindKsqlQueryId(Command command)
     {
         if (command.Plan is not { ValueKind: JsonValueKind.Object } plan)
         {

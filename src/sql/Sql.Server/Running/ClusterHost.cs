@@ -19,13 +19,13 @@ internal sealed partial class ClusterHost(
     private readonly ConcurrentDictionary<string, PersistentQuery> _queries = [];
 
     /// <summary>By query id: a task that completes when the most recently stopped part of the query has ended.</summary>
-    private readonly ConcurrentDictionary<string, Task> _ending = [];
+    private readonly ConcurrentDictionary<string, Task> _stopTasks = [];
     private readonly TopicWriters _writers = new(client, options);
     private readonly ILogger _logger = logs.CreateLogger("Milena.Sql");
     private readonly QueryCleanup _cleanup = new(client, schemas, logs.CreateLogger("Milena.Sql"));
 
     /// <summary>Topics that replayed ksqlDB statements need. Their creation is deferred, because many of them have been deleted since.</summary>
-    private readonly Dictionary<string, (int Partitions, int? Replicas, IReadOnlyDictionary<string, string> Settings)> _missing = [];
+    private readonly Dictionary<string, (int Partitions, int? Replicas, IReadOnlyDictionary<string, string> Settings)> _deferredTopics = [];
     private bool _hasCaughtUp;
 
     public ISchemaRegistry Schemas => schemas;
@@ -36,13 +36,13 @@ internal sealed partial class ClusterHost(
     public IReadOnlyDictionary<string, PersistentQuery> Queries => _queries;
 
     /// <summary>For each query that was stopped: completes when this node's part reads and writes no more.</summary>
-    public ICollection<Task> Ending => _ending.Values;
+    public ICollection<Task> Ending => _stopTasks.Values;
 
     public string GroupOf(Plan plan) => options.GroupOf(plan);
 
     public int? PartitionsOf(string topic)
     {
-        var found = Wait(client.Admin.DescribeTopicsAsync([topic]));
+        var found = WaitForResult(client.Admin.DescribeTopicsAsync([topic]));
         if (found.Errors.Values.FirstOrDefault() is not { } error)
         {
             return found[topic].Partitions.Count;
@@ -53,20 +53,20 @@ internal sealed partial class ClusterHost(
             throw error;
         }
 
-        return _missing.TryGetValue(topic, out var deferred) ? deferred.Partitions : null;
+        return _deferredTopics.TryGetValue(topic, out var deferred) ? deferred.Partitions : null;
     }
 
     public void CreateTopic(string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string> settings)
     {
         if (!_hasCaughtUp)
         {
-            _missing[topic] = (partitions, replicas, settings);
+            _deferredTopics[topic] = (partitions, replicas, settings);
             return;
         }
 
         try
         {
-            Wait(client.Admin.CreateTopicAsync(topic, partitions, replicas, settings));
+            WaitForResult(client.Admin.CreateTopicAsync(topic, partitions, replicas, settings));
         }
         catch (ClientException e) when (e.Code == ErrorCode.TopicAlreadyExists)
         {
@@ -78,20 +78,20 @@ internal sealed partial class ClusterHost(
         }
     }
 
-    public void DeleteTopic(string topic) => DeleteTopic(topic, IdOf(topic) ?? Guid.Empty);
+    public void DeleteTopic(string topic) => DeleteTopic(topic, FindTopicId(topic) ?? Guid.Empty);
 
     /// <summary>Deletes the topic with this id. A later topic with the same name is not affected.</summary>
     public void DeleteTopic(string topic, Guid id) => _cleanup.DeleteTopicAsync(topic, id).GetAwaiter().GetResult();
 
     /// <summary>The cluster's id of a topic; null where there is none.</summary>
-    public Guid? IdOf(string topic)
+    public Guid? FindTopicId(string topic)
     {
-        var descriptions = Wait(client.Admin.DescribeTopicsAsync([topic])).Values;
+        var descriptions = WaitForResult(client.Admin.DescribeTopicsAsync([topic])).Values;
         return descriptions.TryGetValue(topic, out var description) ? description.Id : null;
     }
 
     /// <summary>Asks again for the partitions of a topic that this node has used, because the name may belong to a new topic now.</summary>
-    public void CheckAgainAt(string topic)
+    public void RefreshTopicMetadata(string topic)
     {
         try
         {
@@ -108,18 +108,18 @@ internal sealed partial class ClusterHost(
     }
 
     /// <summary>Cancels the deletion of a topic that an earlier statement dropped, because a later statement uses the topic.</summary>
-    public void CancelDeletion(string topic) => _cleanup.InUse(topic);
+    public void CancelDeletion(string topic) => _cleanup.CancelTopicDeletion(topic);
 
     /// <summary>Remembers a topic that a replayed statement dropped, so that an unfinished deletion is completed.</summary>
-    public void Dropped(string topic, Guid id)
+    public void OnTopicDropped(string topic, Guid id)
     {
-        _cleanup.OfTopic(topic, id);
+        _cleanup.RememberDroppedTopic(topic, id);
         _writers.Forget(topic);
     }
 
     public void Start(Plan plan)
     {
-        var previousRun = _ending.GetValueOrDefault(plan.Id, Task.CompletedTask);
+        var previousRun = _stopTasks.GetValueOrDefault(plan.Id, Task.CompletedTask);
         _writers.Add(plan);
         var query = new PersistentQuery(
             plan, previousRun, _writers, client, options, address, processingLog, queryChanged, logs);
@@ -134,7 +134,7 @@ internal sealed partial class ClusterHost(
     {
         if (_queries.TryRemove(query, out var ended))
         {
-            _ending[query] = ended.DisposeAsync().AsTask();
+            _stopTasks[query] = ended.DisposeAsync().AsTask();
         }
     }
 
@@ -142,18 +142,18 @@ internal sealed partial class ClusterHost(
     {
         _writers.Release(plan.Id);
         var group = options.GroupOf(plan);
-        _cleanup.OfQuery(group, ListInternalTopics(group));
+        _cleanup.CleanUpQuery(group, ListInternalTopics(group));
         if (options.StateDirectory is { } directory)
         {
-            _ending[plan.Id] = DeleteStateAsync(_ending.GetValueOrDefault(plan.Id, Task.CompletedTask), new StateFolder(directory, group));
+            _stopTasks[plan.Id] = DeleteStateAsync(_stopTasks.GetValueOrDefault(plan.Id, Task.CompletedTask), new StateFolder(directory, group));
         }
 
         if (plan.Begins is null)
         {
-            var previousGroup = options.GroupBefore(plan);
+            var previousGroup = options.GetKsqlGroup(plan);
             if (previousGroup != group)
             {
-                _cleanup.OfQuery(previousGroup, ListInternalTopics(previousGroup));
+                _cleanup.CleanUpQuery(previousGroup, ListInternalTopics(previousGroup));
             }
         }
 
@@ -179,12 +179,12 @@ internal sealed partial class ClusterHost(
     /// </summary>
     /// <param name="topics">The topics of the existing streams and tables.</param>
     /// <exception cref="ClientException">The cluster does not respond. The call may be repeated.</exception>
-    public void CaughtUp(IEnumerable<string> topics)
+    public void OnCaughtUp(IEnumerable<string> topics)
     {
         _hasCaughtUp = true;
-        foreach (var topic in topics.Distinct().Where(_missing.ContainsKey))
+        foreach (var topic in topics.Distinct().Where(_deferredTopics.ContainsKey))
         {
-            var (partitions, replicas, settings) = _missing[topic];
+            var (partitions, replicas, settings) = _deferredTopics[topic];
             try
             {
                 CreateTopic(topic, partitions, replicas, settings);
@@ -196,8 +196,8 @@ internal sealed partial class ClusterHost(
             }
         }
 
-        _missing.Clear();
-        _cleanup.CaughtUp(topics);
+        _deferredTopics.Clear();
+        _cleanup.OnCaughtUp(topics);
         foreach (var query in _queries.Values)
         {
             query.Start();
@@ -209,19 +209,19 @@ internal sealed partial class ClusterHost(
 
     /// <summary>Assigns a new query its id and its start offsets.</summary>
     /// <param name="number">The number of the query's statement.</param>
-    public async Task<AddQuery> BeginAsync(AddQuery query, long number, CancellationToken cancellation)
+    public async Task<AddQuery> AssignIdAndStartOffsetsAsync(AddQuery query, long number, CancellationToken cancellation)
     {
-        var topicsReadFromEnd = QueryOptions.ReadFromEnd(query);
+        var topicsReadFromEnd = QueryOptions.FindTopicsReadFromEnd(query);
         // A mirror's source may have a query with the same name and number, whose group has been copied.
         var suffix = query.Id is null && options.IdentitySlot() is { } slot ? $"_M{slot}" : "";
         // The id is saved, so that the query keeps its group and state if the command topic is copied and its records get other offsets.
-        return query with { Id = query.IdAt(number) + suffix, Begins = await EndsOfAsync(topicsReadFromEnd, cancellation) };
+        return query with { Id = query.IdAt(number) + suffix, Begins = await FetchLastStableOffsetsAsync(topicsReadFromEnd, cancellation) };
     }
 
     /// <summary>
     /// The last stable offset of each partition of the topics. Records of open transactions count as new, because the query sees them only later.
     /// </summary>
-    private async Task<IReadOnlyDictionary<string, TopicStart>> EndsOfAsync(IEnumerable<string> topics, CancellationToken cancellation)
+    private async Task<IReadOnlyDictionary<string, TopicStart>> FetchLastStableOffsetsAsync(IEnumerable<string> topics, CancellationToken cancellation)
     {
         var found = await client.Admin.DescribeTopicsAsync([.. topics], cancellation: cancellation);
         found.ThrowIfFailed();
@@ -242,7 +242,7 @@ internal sealed partial class ClusterHost(
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_queries.Values.Select(query => query.DisposeAsync().AsTask()));
-        await Task.WhenAll(_ending.Values);
+        await Task.WhenAll(_stopTasks.Values);
         await _cleanup.DisposeAsync();
     }
 
@@ -262,7 +262,7 @@ internal sealed partial class ClusterHost(
         }
     }
 
-    private static T Wait<T>(Task<T> response) => response.GetAwaiter().GetResult();
+    private static T WaitForResult<T>(Task<T> response) => response.GetAwaiter().GetResult();
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The partitions of the topic {Topic} cannot be looked up again: {Reason}")]
     private static partial void NotLookedAt(ILogger log, string topic, string reason);

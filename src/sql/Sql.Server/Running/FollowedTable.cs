@@ -12,12 +12,12 @@ namespace Milena.Sql.Server.Running;
 /// <param name="window">The window of the keys; null if they have none.</param>
 internal sealed class FollowedTable : IAsyncDisposable
 {
-    private const int BytesOfTime = sizeof(long);
+    private const int TimestampBytes = sizeof(long);
 
     /// <summary>What a record or header takes in memory besides its bytes.</summary>
-    private const int BytesOfEntry = 160;
+    private const int EntryOverheadBytes = 160;
 
-    private static readonly TimeSpan Renewal = TimeSpan.FromHours(6);
+    private static readonly TimeSpan MaxWindowedAge = TimeSpan.FromHours(6);
 
     private readonly MemoryAccount _memory;
     private readonly int _windowLength;
@@ -30,12 +30,12 @@ internal sealed class FollowedTable : IAsyncDisposable
 
     /// <summary>The records of a windowed table: by key without its window, then in window order.</summary>
     private Dictionary<byte[], SortedDictionary<byte[], StoredRecord>> _windows = new(ByteOrder.Instance);
-    private Task<IReadOnlyDictionary<TopicPartition, long>>? _waiting;
-    private Task _looking = Task.CompletedTask;
+    private Task<IReadOnlyDictionary<TopicPartition, long>>? _queuedEndOffsetsRequest;
+    private Task _runningEndOffsetsRequest = Task.CompletedTask;
     private readonly long _startedAt = Stopwatch.GetTimestamp();
-    private long _askedAt = Stopwatch.GetTimestamp();
+    private long _lastLookupAt = Stopwatch.GetTimestamp();
     private int _waitingLookups;
-    private SqlException? _tooLarge;
+    private SqlException? _outOfMemoryError;
 
     /// <param name="memory">A copy that does not fit into this budget ends, and its lookups fail.</param>
     public FollowedTable(MilenaClient client, string topic, WindowClause? window, ServiceMemory memory)
@@ -44,10 +44,10 @@ internal sealed class FollowedTable : IAsyncDisposable
         _windowLength = window switch
         {
             null => 0,
-            { Kind: "SESSION" } => 2 * BytesOfTime,
-            _ => BytesOfTime,
+            { Kind: "SESSION" } => 2 * TimestampBytes,
+            _ => TimestampBytes,
         };
-        _opening = OpenAsync(client, topic);
+        _opening = OpenFollowerAsync(client, topic);
     }
 
     /// <summary>
@@ -65,13 +65,13 @@ internal sealed class FollowedTable : IAsyncDisposable
         get
         {
             var isInUse = Volatile.Read(ref _waitingLookups) > 0;
-            return isInUse ? TimeSpan.Zero : Stopwatch.GetElapsedTime(Volatile.Read(ref _askedAt));
+            return isInUse ? TimeSpan.Zero : Stopwatch.GetElapsedTime(Volatile.Read(ref _lastLookupAt));
         }
     }
 
     private bool HasFollowerEnded => _opening is { IsCompletedSuccessfully: true, Result.Ended.IsCompleted: true };
 
-    private bool MayHoldExpiredWindows => _windowLength > 0 && Stopwatch.GetElapsedTime(_startedAt) > Renewal;
+    private bool MayHoldExpiredWindows => _windowLength > 0 && Stopwatch.GetElapsedTime(_startedAt) > MaxWindowedAge;
 
     /// <summary>The records of one key: several where it has windows.</summary>
     /// <exception cref="ClientException">The cluster does not respond, or the topic is gone.</exception>
@@ -94,7 +94,7 @@ internal sealed class FollowedTable : IAsyncDisposable
     /// <summary>All records, in the order of their keys' bytes.</summary>
     /// <exception cref="ClientException">The cluster does not respond, or the topic is gone.</exception>
     /// <exception cref="TopicReplacedException">Another topic has the name, and this copy must be replaced.</exception>
-    public async Task<IReadOnlyList<StoredRecord>> AllAsync(CancellationToken cancellation)
+    public async Task<IReadOnlyList<StoredRecord>> ReadAllAsync(CancellationToken cancellation)
     {
         await CatchUpAsync(cancellation);
         List<StoredRecord> all;
@@ -112,7 +112,7 @@ internal sealed class FollowedTable : IAsyncDisposable
     }
 
     /// <summary>The number of records.</summary>
-    /// <inheritdoc cref="AllAsync" path="/exception"/>
+    /// <inheritdoc cref="ReadAllAsync" path="/exception"/>
     public async Task<long> CountAsync(CancellationToken cancellation)
     {
         await CatchUpAsync(cancellation);
@@ -135,7 +135,7 @@ internal sealed class FollowedTable : IAsyncDisposable
         _memory.Dispose();
     }
 
-    private static long SizeOf(StoredRecord record)
+    private static long EstimateSize(StoredRecord record)
     {
         if (record.Key is null)
         {
@@ -143,30 +143,30 @@ internal sealed class FollowedTable : IAsyncDisposable
         }
 
         var headerBytes = record.Headers!.Sum(
-            header => BytesOfEntry + (2L * header.Key.Length) + (header.Value?.Length ?? 0));
-        return BytesOfEntry + record.Key.Length + record.Value!.Length + headerBytes;
+            header => EntryOverheadBytes + (2L * header.Key.Length) + (header.Value?.Length ?? 0));
+        return EntryOverheadBytes + record.Key.Length + record.Value!.Length + headerBytes;
     }
 
     /// <summary>Stores a record under a key, or removes the key if the record has no value.</summary>
     /// <returns>How many bytes the entries have grown.</returns>
-    private static long Put(IDictionary<byte[], StoredRecord> entries, byte[] key, ConsumedRecord<byte[], byte[]> record)
+    private static long PutOrRemove(IDictionary<byte[], StoredRecord> entries, byte[] key, ConsumedRecord<byte[], byte[]> record)
     {
         entries.TryGetValue(key, out var before);
         if (record.Value is null)
         {
             entries.Remove(key);
-            return -SizeOf(before);
+            return -EstimateSize(before);
         }
 
-        var stored = record.Stored();
+        var stored = record.ToStoredRecord();
         entries[key] = stored;
-        return SizeOf(stored) - SizeOf(before);
+        return EstimateSize(stored) - EstimateSize(before);
     }
 
-    private async Task<TopicFollower<byte[]>> OpenAsync(MilenaClient client, string topic)
+    private async Task<TopicFollower<byte[]>> OpenFollowerAsync(MilenaClient client, string topic)
     {
         var found = await client.Admin.DescribeTopicAsync(topic, cancellation: _stopping.Token);
-        var following = new FollowOptions<byte[]>(topic, Apply) { Scheduler = ServiceThreads.Scheduler };
+        var following = new FollowOptions<byte[]>(topic, ApplyRecord) { Scheduler = ServiceThreads.Scheduler };
         return new TopicFollower<byte[]>(client, following, found.Id, found.Partitions.Count);
     }
 
@@ -177,50 +177,50 @@ internal sealed class FollowedTable : IAsyncDisposable
         try
         {
             var follower = await _opening.WaitAsync(cancellation);
-            var endOffsets = await EndsAsync(follower).WaitAsync(cancellation);
+            var endOffsets = await QueueEndOffsetsRequestAsync(follower).WaitAsync(cancellation);
             await follower.WaitAsync(endOffsets, cancellation);
         }
         finally
         {
-            Volatile.Write(ref _askedAt, Stopwatch.GetTimestamp());
+            Volatile.Write(ref _lastLookupAt, Stopwatch.GetTimestamp());
             Interlocked.Decrement(ref _waitingLookups);
         }
     }
 
     /// <summary>Fetches the end offsets. One request serves all lookups that arrived before it started.</summary>
-    private Task<IReadOnlyDictionary<TopicPartition, long>> EndsAsync(TopicFollower<byte[]> follower)
+    private Task<IReadOnlyDictionary<TopicPartition, long>> QueueEndOffsetsRequestAsync(TopicFollower<byte[]> follower)
     {
         lock (_lock)
         {
-            _waiting ??= Task.Run(() => CheckAsync(follower, _looking));
-            return _waiting;
+            _queuedEndOffsetsRequest ??= Task.Run(() => FetchEndOffsetsAsync(follower, _runningEndOffsetsRequest));
+            return _queuedEndOffsetsRequest;
         }
     }
 
-    private async Task<IReadOnlyDictionary<TopicPartition, long>> CheckAsync(TopicFollower<byte[]> follower, Task previousRequest)
+    private async Task<IReadOnlyDictionary<TopicPartition, long>> FetchEndOffsetsAsync(TopicFollower<byte[]> follower, Task previousRequest)
     {
         await previousRequest.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         lock (_lock)
         {
-            _looking = _waiting!;
-            _waiting = null;
+            _runningEndOffsetsRequest = _queuedEndOffsetsRequest!;
+            _queuedEndOffsetsRequest = null;
         }
 
-        await follower.ConfirmAsync(_stopping.Token);
-        return await follower.EndsAsync(pastOpenTransactions: false, _stopping.Token);
+        await follower.VerifyTopicIdAsync(_stopping.Token);
+        return await follower.GetEndOffsetsAsync(pastOpenTransactions: false, _stopping.Token);
     }
 
-    private void Apply(ConsumedRecord<byte[], byte[]> record)
+    private void ApplyRecord(ConsumedRecord<byte[], byte[]> record)
     {
         lock (_lock)
         {
             try
             {
-                _memory.Add(Take(record));
+                _memory.Add(StoreRecord(record));
             }
             catch (SqlException e)
             {
-                _tooLarge = e;
+                _outOfMemoryError = e;
                 _records = new(ByteOrder.Instance);
                 _windows = new(ByteOrder.Instance);
                 _memory.Dispose();
@@ -231,14 +231,14 @@ internal sealed class FollowedTable : IAsyncDisposable
 
     private void ThrowIfTooLarge()
     {
-        if (_tooLarge is { } error)
+        if (_outOfMemoryError is { } error)
         {
             throw new SqlException(error.Message, error) { State = error.State };
         }
     }
 
     /// <returns>How many bytes the copy has grown.</returns>
-    private long Take(ConsumedRecord<byte[], byte[]> record)
+    private long StoreRecord(ConsumedRecord<byte[], byte[]> record)
     {
         if (record.Key is null || record.Key.Length < _windowLength)
         {
@@ -248,7 +248,7 @@ internal sealed class FollowedTable : IAsyncDisposable
 
         if (_windowLength == 0)
         {
-            return Put(_records, record.Key, record);
+            return PutOrRemove(_records, record.Key, record);
         }
 
         var key = record.Key[..^_windowLength];
@@ -258,7 +258,7 @@ internal sealed class FollowedTable : IAsyncDisposable
             _windows[key] = windows;
         }
 
-        var addedBytes = Put(windows, record.Key[^_windowLength..], record);
+        var addedBytes = PutOrRemove(windows, record.Key[^_windowLength..], record);
         if (windows.Count == 0)
         {
             _windows.Remove(key);

@@ -25,12 +25,12 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>When each topic was found to have no index.</summary>
-    private readonly BoundedCache<string, long> _absent = new(MaxKnownTopics);
+    private readonly BoundedCache<string, long> _topicsWithoutIndex = new(MaxKnownTopics);
 
     /// <inheritdoc cref="ITopicReader.HasKeyIndexAsync"/>
     public async Task<bool> HasIndexAsync(string topic, byte[] key, CancellationToken cancellation)
     {
-        _absent.Forget(topic);
+        _topicsWithoutIndex.Forget(topic);
         using var probe = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         probe.CancelAfter(ProbeTimeout);
         try
@@ -40,7 +40,7 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
         }
         catch (ClientException e) when (e.Code is ErrorCode.InvalidConfig or ErrorCode.UnsupportedVersion)
         {
-            _absent.Add(topic, Stopwatch.GetTimestamp(), cost: 1);
+            _topicsWithoutIndex.Add(topic, Stopwatch.GetTimestamp(), cost: 1);
             return false;
         }
         catch (Exception e) when (e is ClientException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
@@ -54,7 +54,7 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
     public async Task<IAsyncEnumerable<StoredRecord>?> LookUpAsync(
         Source source, IReadOnlyList<byte[]> keys, RecordRange range, CancellationToken cancellation)
     {
-        var isAbsent = _absent.TryGet(source.Topic, out var since) && Stopwatch.GetElapsedTime(since) < AbsenceLifetime;
+        var isAbsent = _topicsWithoutIndex.TryGet(source.Topic, out var since) && Stopwatch.GetElapsedTime(since) < AbsenceLifetime;
         if (isAbsent || !await HasIndexAsync(source.Topic, keys[0], cancellation))
         {
             return null;
@@ -73,7 +73,7 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
     {
         foreach (var key in keys)
         {
-            if (await LatestStableAsync(topic, key, cancellation) is { Value: not null } record)
+            if (await ReadLatestStableAsync(topic, key, cancellation) is { Value: not null } record)
             {
                 yield return record;
             }
@@ -81,7 +81,7 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
     }
 
     /// <returns>A record without a value if the key has none below the last stable offset.</returns>
-    private async Task<StoredRecord> LatestStableAsync(string topic, byte[] key, CancellationToken cancellation)
+    private async Task<StoredRecord> ReadLatestStableAsync(string topic, byte[] key, CancellationToken cancellation)
     {
         if (await client.Keys.ReadLatestAsync<byte[], byte[]>(topic, key, cancellation: cancellation) is not { Records: [var latest] })
         {
@@ -94,10 +94,10 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
         var searchedEnd = -1L;
         while (true)
         {
-            var end = (await StableEndsAsync([partition], cancellation))[partition].Offset ?? 0;
+            var end = (await FetchLastStableOffsetsAsync([partition], cancellation))[partition].Offset ?? 0;
             if (latest.Offset < end)
             {
-                return latest.Stored();
+                return latest.ToStoredRecord();
             }
 
             if (end == searchedEnd)
@@ -105,7 +105,7 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
                 return found;
             }
 
-            found = await MergeAsync(topic, [key], 0, end, cancellation).LastOrDefaultAsync(cancellation);
+            found = await MergeByOffsetAsync(topic, [key], 0, end, cancellation).LastOrDefaultAsync(cancellation);
             searchedEnd = end;
         }
     }
@@ -119,11 +119,11 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
             .Where(group => range.HasPartition(group.Key.Partition))
             .OrderBy(group => group.Key.Partition)
             .ToList();
-        var ends = await StableEndsAsync(keysByPartition.Select(group => group.Key), cancellation);
+        var ends = await FetchLastStableOffsetsAsync(keysByPartition.Select(group => group.Key), cancellation);
         foreach (var partitionKeys in keysByPartition)
         {
             var end = Math.Min(ends[partitionKeys.Key].Offset ?? 0, range.EndOffset);
-            await foreach (var record in MergeAsync(topic, [.. partitionKeys], range.FromOffset, end, cancellation))
+            await foreach (var record in MergeByOffsetAsync(topic, [.. partitionKeys], range.FromOffset, end, cancellation))
             {
                 yield return record;
             }
@@ -131,7 +131,7 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
     }
 
     /// <summary>The records of keys of one partition in the order of their offsets, with one page of each key in memory.</summary>
-    private async IAsyncEnumerable<StoredRecord> MergeAsync(
+    private async IAsyncEnumerable<StoredRecord> MergeByOffsetAsync(
         string topic, IReadOnlyList<byte[]> keys, long fromOffset, long endOffset, [EnumeratorCancellation] CancellationToken cancellation)
     {
         using var reserved = StatementBudget.OpenAccount(memory, "The query");
@@ -144,15 +144,15 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
         {
             if (next.Record is { } stored)
             {
-                reserved.Add(-SizeOf(stored));
+                reserved.Add(-EstimateSize(stored));
                 yield return stored;
                 continue;
             }
 
             var page = await client.Keys.ReadPageAsync<byte[], byte[]>(topic, next.Key, offset, pageRecords, cancellation: cancellation);
-            foreach (var record in page.Records.Select(record => record.Stored()))
+            foreach (var record in page.Records.Select(record => record.ToStoredRecord()))
             {
-                reserved.Add(SizeOf(record));
+                reserved.Add(EstimateSize(record));
                 queue.Enqueue((next.Key, record), record.Offset);
             }
 
@@ -163,9 +163,9 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
         }
     }
 
-    private static long SizeOf(StoredRecord record) => Sizes.Entry + record.Key!.LongLength + (record.Value?.LongLength ?? 0)
+    private static long EstimateSize(StoredRecord record) => Sizes.Entry + record.Key!.LongLength + (record.Value?.LongLength ?? 0)
         + record.Headers!.Sum(header => Sizes.Entry + (header.Value?.LongLength ?? 0));
 
-    private Task<Results<TopicPartition, FoundOffset>> StableEndsAsync(IEnumerable<TopicPartition> partitions, CancellationToken cancellation) =>
+    private Task<Results<TopicPartition, FoundOffset>> FetchLastStableOffsetsAsync(IEnumerable<TopicPartition> partitions, CancellationToken cancellation) =>
         client.Admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => OffsetSpec.Latest), readCommitted: true, cancellation);
 }

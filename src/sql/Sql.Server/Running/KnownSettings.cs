@@ -10,7 +10,7 @@ internal static class KnownSettings
 
     private static readonly string[] Prefixes = ["ksql.", "consumer.", "producer.", "topic."];
 
-    private static readonly HashSet<string> OfStreams = new(StringComparer.OrdinalIgnoreCase)
+    private static readonly HashSet<string> StreamsSettings = new(StringComparer.OrdinalIgnoreCase)
     {
         "acceptable.recovery.lag", "acks", "allow.auto.create.topics", "application.server", "auto.commit.interval.ms", "auto.offset.reset",
         "batch.size", "buffer.memory", "buffered.records.per.partition", "cache.max.bytes.buffering", "check.crcs", "client.dns.lookup", "client.id",
@@ -28,16 +28,16 @@ internal static class KnownSettings
     };
 
     /// <summary>Those of Kafka Streams that have an effect, without the prefix.</summary>
-    private static readonly string[] UsedOfStreams =
+    private static readonly string[] EffectiveStreamsSettings =
     [
         "auto.offset.reset", "commit.interval.ms", "consumer.heartbeat.interval.ms", "heartbeat.interval.ms", "max.task.idle.ms",
         "num.stream.threads", "processing.guarantee", "repartition.purge.interval.ms", "replication.factor", "transaction.timeout.ms",
     ];
 
     /// <summary>Those that have an effect on a statement.</summary>
-    private static readonly string[] OfStatements =
+    private static readonly string[] StatementSettings =
     [
-        .. WithAndWithoutPrefix(UsedOfStreams), "ksql.assert.schema.default.timeout.ms", "ksql.assert.topic.default.timeout.ms",
+        .. WithAndWithoutPrefix(EffectiveStreamsSettings), "ksql.assert.schema.default.timeout.ms", "ksql.assert.topic.default.timeout.ms",
         "ksql.fail.on.deserialization.error", "ksql.functions.collect_list.limit", "ksql.functions.collect_set.limit", "ksql.hidden.topics",
         "ksql.output.topic.name.prefix", "ksql.persistence.default.format.key", "ksql.persistence.default.format.value",
         "ksql.persistence.wrap.single.values", "ksql.query.pull.limit.clause.enabled", "ksql.query.pull.max.bytes.held",
@@ -46,7 +46,7 @@ internal static class KnownSettings
     ];
 
     /// <summary>Those that only a server's configuration can set.</summary>
-    private static readonly string[] OfServers =
+    private static readonly string[] ServerOnlySettings =
     [
         "ksql.advertised.listener", "ksql.connect.request.timeout.ms", "ksql.connect.url", "ksql.extension.dir", "ksql.internal.topic.replicas",
         "ksql.logging.processing.rows.include", "ksql.logging.processing.stream.auto.create", "ksql.logging.processing.stream.name",
@@ -57,20 +57,20 @@ internal static class KnownSettings
     ];
 
     /// <summary>For a node's configuration.</summary>
-    public static KnownKeys Server { get; } = new([.. OfStatements, .. OfServers])
+    public static KnownKeys Server { get; } = new([.. StatementSettings, .. ServerOnlySettings])
     {
-        WithoutEffect = new([.. WithAndWithoutPrefix(OfStreams), "bootstrap.servers", "listeners", "ksql.schema.registry.url"]),
+        WithoutEffect = new([.. WithAndWithoutPrefix(StreamsSettings), "bootstrap.servers", "listeners", "ksql.schema.registry.url"]),
     };
 
     /// <summary>For SET, and the properties of a request.</summary>
-    public static KnownKeys Session { get; } = new(OfStatements, ignoreCase: true)
+    public static KnownKeys Session { get; } = new(StatementSettings, ignoreCase: true)
     {
-        WithoutEffect = new([.. WithAndWithoutPrefix(OfStreams), .. OfServers], ignoreCase: true),
+        WithoutEffect = new([.. WithAndWithoutPrefix(StreamsSettings), .. ServerOnlySettings], ignoreCase: true),
     };
 
     /// <summary>Whether a name is accepted, with or without an effect.</summary>
     public static bool Has(string name) =>
-        OfStreams.Contains(name) || Array.Exists(Prefixes, prefix => name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
+        StreamsSettings.Contains(name) || Array.Exists(Prefixes, prefix => name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>The warning about a name in ALTER SYSTEM; null for none.</summary>
     public static string? CheckSystem(string name) => name == DenyList ? null : Session.Check(name);

@@ -22,12 +22,12 @@ internal sealed partial class LagReports(
     /// <summary>ksqlDB's default for <c>ksql.lag.reporting.send.interval.ms</c>.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
-    private readonly ConcurrentDictionary<string, StoreLags> _reported = [];
+    private readonly ConcurrentDictionary<string, StoreLags> _lagsByNode = [];
     private bool _wasLagging;
 
     /// <summary>Stores the report of another node. A report from a node that runs no query is ignored.</summary>
     /// <exception cref="ClientException">The cluster does not say which nodes run queries.</exception>
-    public async Task TakeAsync(string host, StoreLags lags, CancellationToken cancellation)
+    public async Task StoreReportAsync(string host, StoreLags lags, CancellationToken cancellation)
     {
         if (!others.IsKnown(host))
         {
@@ -36,16 +36,16 @@ internal sealed partial class LagReports(
 
         if (others.IsKnown(host))
         {
-            _reported[host] = lags;
+            _lagsByNode[host] = lags;
         }
     }
 
     /// <summary>The lags of the stores that a node is restoring. Fully restored stores are not listed.</summary>
-    public StoreLags Of(string node)
+    public StoreLags GetLags(string node)
     {
         if (node != self)
         {
-            return _reported.GetValueOrDefault(node) ?? new StoreLags(new Dictionary<string, PartitionLags>(), 0);
+            return _lagsByNode.GetValueOrDefault(node) ?? new StoreLags(new Dictionary<string, PartitionLags>(), 0);
         }
 
         var lagsByStore = restoring()
@@ -56,7 +56,7 @@ internal sealed partial class LagReports(
 
     /// <summary>Reports periodically while state is being restored, and once more when the restore is complete.</summary>
     public Task Start(CancellationToken stopping) =>
-        SupervisedLoop.Restarts((error, _) => NotPublished(logger, error.Message)).Start(() => ReportAsync(stopping), stopping);
+        SupervisedLoop.Restarts((error, _) => NotPublished(logger, error.Message)).Start(() => ReportPeriodicallyAsync(stopping), stopping);
 
     private static PartitionLags ToPartitionLags(IEnumerable<RestoreProgress> partitions)
     {
@@ -70,12 +70,12 @@ internal sealed partial class LagReports(
         return new PartitionLags(lags);
     }
 
-    private async Task ReportAsync(CancellationToken stopping)
+    private async Task ReportPeriodicallyAsync(CancellationToken stopping)
     {
         while (true)
         {
             await Task.Delay(Interval, stopping);
-            var localLags = Of(self);
+            var localLags = GetLags(self);
             var isLagging = localLags.Stores.Count > 0;
             if (isLagging || _wasLagging)
             {

@@ -9,7 +9,7 @@ internal static class Messages
 {
     /// <param name="before">The catalog before the change.</param>
     /// <param name="query">The query that the change started, if any.</param>
-    public static string Of(Change change, Catalog before, Plan? query) => change switch
+    public static string DescribeChange(Change change, Catalog before, Plan? query) => change switch
     {
         _ when query?.Sink.View is not null => $"Created materialized view {query.Sink.Name}, which the query {query.Id} keeps current",
         _ when query is not null => $"Created query with ID {query.Id}",
@@ -29,7 +29,7 @@ internal static class Messages
 
     /// <summary>Warns of state without a bound, and if an INSERT INTO closes a loop. The loop is still accepted, as in ksqlDB.</summary>
     /// <returns>Null where there is nothing to warn of.</returns>
-    public static string? WarningOf(Change change, Catalog before)
+    public static string? FindWarning(Change change, Catalog before)
     {
         if (change is AddQuery { PlannedView.View.Plan.Warnings: { Count: > 0 } warnings })
         {
@@ -52,11 +52,11 @@ internal static class Messages
     }
 
     /// <summary>The message for a statement that had nothing to change.</summary>
-    public static string OfNothing(Statement statement, Catalog catalog) => statement switch
+    public static string DescribeNoChange(Statement statement, Catalog catalog) => statement switch
     {
-        CreateSource create => Exists(create.Name, create.IsTable, catalog),
-        CreateAs create => Exists(create.Name, create.IsTable, catalog),
-        CreateView create => Exists(create.Name, create.IsTable ?? true, catalog),
+        CreateSource create => FormatAlreadyExists(create.Name, create.IsTable, catalog),
+        CreateAs create => FormatAlreadyExists(create.Name, create.IsTable, catalog),
+        CreateView create => FormatAlreadyExists(create.Name, create.IsTable ?? true, catalog),
         DropSource drop => $"Source `{drop.Name}` does not exist.",
         DropType drop => $"Type '{drop.Name}' does not exist",
         CreateType create => $"Type '{create.Name}' already exists as {catalog.Types[create.Name]}",
@@ -64,6 +64,6 @@ internal static class Messages
     };
 
     // ksqlDB's Java client knows the warning of IF NOT EXISTS by its beginning, "Cannot add".
-    private static string Exists(string name, bool isTable, Catalog catalog) =>
+    private static string FormatAlreadyExists(string name, bool isTable, Catalog catalog) =>
         $"Cannot add {(isTable ? "table" : "stream")} `{name}`: it already exists as a {catalog.Find(name).Kind}, which stays as it is.";
 }

@@ -74,7 +74,7 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
         var parts = from query in queries
                     where groups.ContainsKey(options.GroupOf(query))
                     from member in groups[options.GroupOf(query)].Members
-                    let address = StoreSecretAndGetAddress(TaskAssignor.InfoOf(member.UserData)?.Address)
+                    let address = StoreSecretAndGetAddress(TaskAssignor.ReadSubscriptionInfo(member.UserData)?.Address)
                     where address is not null
                     select (address, query.Id, member.Partitions);
         // A node has a member for each of its threads.

@@ -17,7 +17,7 @@ internal sealed partial class PersistentQuery(
     Plan plan, Task before, TopicWriters writers, MilenaClient client, SqlOptions options, string address, ProcessingLog? processingLog,
     Action changed, ILoggerFactory logs) : IAsyncDisposable
 {
-    private const string Fix = "The query does not skip this record. If the cause lies in its values, replace the query with one whose WHERE "
+    private const string BadRecordAdvice = "The query does not skip this record. If the cause lies in its values, replace the query with one whose WHERE "
         + "leaves the record out. A query with GROUP BY or a join has to be dropped and created again for that.";
 
     /// <summary>The state of an ended query is collected at once if the heap is at most so many times as large.</summary>
@@ -31,8 +31,8 @@ internal sealed partial class PersistentQuery(
     private readonly ILogger _logger = logs.CreateLogger("Milena.Sql");
     private readonly CancellationTokenSource _stopping = new();
     private readonly Retries _retries = new();
-    private Task? _running;
-    private Task? _watching;
+    private Task? _runLoop;
+    private Task? _progressLoop;
     private volatile StreamsApplication? _application;
 
     /// <summary>The memory that the last attempt had reserved when it ended.</summary>
@@ -61,11 +61,11 @@ internal sealed partial class PersistentQuery(
 
     public void Start()
     {
-        _running ??= SupervisedLoop.Restarts(Fail).WithBackoff(options.MinRetryBackoff, options.MaxRetryBackoff)
-            .On(ServiceThreads.Scheduler).Start(RunAsync, _stopping.Token);
+        _runLoop ??= SupervisedLoop.Restarts(RecordFailure).WithBackoff(options.MinRetryBackoff, options.MaxRetryBackoff)
+            .On(ServiceThreads.Scheduler).Start(RunAttemptAsync, _stopping.Token);
         if (plan.Problem is null)
         {
-            _watching ??= SupervisedLoop.Restarts((error, _) => ProgressUnknown(_logger, plan.Id, error.Message))
+            _progressLoop ??= SupervisedLoop.Restarts((error, _) => ProgressUnknown(_logger, plan.Id, error.Message))
                 .Start(WatchProgressAsync, _stopping.Token);
         }
     }
@@ -73,8 +73,8 @@ internal sealed partial class PersistentQuery(
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
-        await (_running ?? before);
-        await (_watching ?? Task.CompletedTask);
+        await (_runLoop ?? before);
+        await (_progressLoop ?? Task.CompletedTask);
         _stopping.Dispose();
         _application = null;
         if (_stateBytes * MaxHeapPerState >= GC.GetTotalMemory(forceFullCollection: false))
@@ -84,7 +84,7 @@ internal sealed partial class PersistentQuery(
         }
     }
 
-    private async Task RunAsync()
+    private async Task RunAttemptAsync()
     {
         await before;
         _stopping.Token.ThrowIfCancellationRequested();
@@ -97,7 +97,7 @@ internal sealed partial class PersistentQuery(
         while (true)
         {
             var upstream = await writers.UpstreamOfAsync(plan, _stopping.Token);
-            var needsRestart = await RunWithAsync(upstream);
+            var needsRestart = await RunTopologyAsync(upstream);
             if (!needsRestart)
             {
                 return;
@@ -108,7 +108,7 @@ internal sealed partial class PersistentQuery(
     }
 
     /// <returns>True if it has stopped because it must wait for the writers of other topics. Tasks get their watermarks when they start.</returns>
-    private async Task<bool> RunWithAsync(Upstream upstream)
+    private async Task<bool> RunTopologyAsync(Upstream upstream)
     {
         using var budget = StatementBudget.BeginPersistent(options.Memory);
         var baseOptions = QueryOptions.Of(plan, new SqlSettings(options.Settings), logs);
@@ -118,7 +118,7 @@ internal sealed partial class PersistentQuery(
             Traffic = Traffic,
             OnUnreadable = failed =>
             {
-                Traffic.Of(failed.Record.Topic).Failed.AddBatch(1);
+                Traffic.GetOrAddInput(failed.Record.Topic).Failed.AddBatch(1);
                 return baseOptions.OnUnreadable(failed);
             },
             ApplicationServer = applicationServer,
@@ -129,10 +129,10 @@ internal sealed partial class PersistentQuery(
             ReserveMemory = budget.Add,
             CommitsAtFailure = !baseOptions.ExactlyOnce,
             StateDirectory = options.StateDirectory,
-            FirstOffsets = plan.Begins is { Count: > 0 } ? FirstOffsetsAsync : null,
+            FirstOffsets = plan.Begins is { Count: > 0 } ? GetSavedStartOffsetsAsync : null,
         };
         Drops.ListenToRows(() => TaskContext.Current);
-        await using var application = plan.Topology.Start(client, ApplicationId, Drops.Watch(streamsOptions));
+        await using var application = plan.Topology.Start(client, ApplicationId, Drops.AddHandlers(streamsOptions));
         _application = application;
         HasFailed = false;
         changed();
@@ -160,7 +160,7 @@ internal sealed partial class PersistentQuery(
         await Task.Delay(ProgressCheckInterval, _stopping.Token);
         var streamsOptions = QueryOptions.Of(plan, new SqlSettings(options.Settings), logs) with
         {
-            FirstOffsets = plan.Begins is { Count: > 0 } ? FirstOffsetsAsync : null,
+            FirstOffsets = plan.Begins is { Count: > 0 } ? GetSavedStartOffsetsAsync : null,
         };
         var detector = new StallDetector(client, plan.Topology, ApplicationId, streamsOptions);
         IReadOnlyCollection<RestoreProgress> previousProgress = [];
@@ -186,19 +186,19 @@ internal sealed partial class PersistentQuery(
         }
     }
 
-    private void Fail(Exception error, TimeSpan pause)
+    private void RecordFailure(Exception error, TimeSpan pause)
     {
-        var reason = error is StreamsException { IsCausedByRecord: true } ? $"{error.Message} {Fix}" : error.Message;
+        var reason = error is StreamsException { IsCausedByRecord: true } ? $"{error.Message} {BadRecordAdvice}" : error.Message;
         LastError = (DateTimeOffset.UtcNow, reason);
         HasFailed = true;
         changed();
         Failed(_logger, plan.Id, pause, reason);
-        processingLog?.Failed(plan, address, error);
+        processingLog?.WriteQueryFailure(plan, address, error);
     }
 
     /// <summary>The start offsets that were saved with the statement.</summary>
     /// <remarks>Omits topics that have been recreated since, because all their records are newer than the statement.</remarks>
-    private async Task<IReadOnlyDictionary<TopicPartition, long>> FirstOffsetsAsync(CancellationToken cancellation)
+    private async Task<IReadOnlyDictionary<TopicPartition, long>> GetSavedStartOffsetsAsync(CancellationToken cancellation)
     {
         var descriptions = await client.Admin.DescribeTopicsAsync([.. plan.Begins!.Keys], cancellation: cancellation);
         if (descriptions.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } failure)

@@ -25,48 +25,48 @@ internal static class ProcessingEntries
     private const int ThreadErrorType = 4;
 
     /// <summary>The member of a message that has its details, by the message's type.</summary>
-    private static readonly string[] Members =
+    private static readonly string[] DetailMembers =
         ["deserializationError", "recordProcessingError", "productionError", "serializationError", "kafkaStreamsThreadError"];
 
-    public static byte[] Unreadable(string query, FailedRecord failed, bool hasRows)
+    public static byte[] CreateDeserializationError(string query, FailedRecord failed, bool hasRows)
     {
         var record = failed.Record;
         var target = failed.IsOfKey ? "key" : "value";
         var bytes = failed.IsOfKey ? record.Key : record.Value;
-        return Entry(query, DeserializationErrorType, new JsonObject
+        return SerializeEntry(query, DeserializationErrorType, new JsonObject
         {
             ["target"] = target,
             ["errorMessage"] = $"The {target} of the record of {record.TopicPartition} at offset {record.Offset} cannot be read.",
             ["recordB64"] = hasRows && bytes is { Length: <= MaxRecordLength } ? Convert.ToBase64String(bytes) : null,
-            ["cause"] = CausesOf(failed.Error),
+            ["cause"] = ListCauses(failed.Error),
             ["topic"] = record.Topic,
         });
     }
 
     /// <param name="row">Null to include none.</param>
-    public static byte[] Unprocessed(string query, string message, Exception? cause, object?[]? row)
+    public static byte[] CreateProcessingError(string query, string message, Exception? cause, object?[]? row)
     {
-        var rowJson = JsonOf(row)?.ToJsonString();
-        return Entry(query, ProcessingErrorType, new JsonObject
+        var rowJson = ToJson(row)?.ToJsonString();
+        return SerializeEntry(query, ProcessingErrorType, new JsonObject
         {
             ["errorMessage"] = message,
             ["record"] = rowJson is { Length: <= MaxRecordLength } ? rowJson : null,
-            ["cause"] = CausesOf(cause),
+            ["cause"] = ListCauses(cause),
         });
     }
 
     /// <param name="node">The address of the node whose part of the query has failed.</param>
-    public static byte[] Failure(string query, string node, Exception error) => Entry(query, ThreadErrorType, new JsonObject
+    public static byte[] CreateQueryFailure(string query, string node, Exception error) => SerializeEntry(query, ThreadErrorType, new JsonObject
     {
         ["errorMessage"] = "The query has failed, and starts again.",
         ["threadName"] = node,
-        ["cause"] = CausesOf(error),
+        ["cause"] = ListCauses(error),
     });
 
-    private static byte[] Entry(string query, int type, JsonObject details)
+    private static byte[] SerializeEntry(string query, int type, JsonObject details)
     {
         var message = new JsonObject { ["type"] = type };
-        foreach (var (index, member) in Members.Index())
+        foreach (var (index, member) in DetailMembers.Index())
         {
             message[member] = index == type ? details : null;
         }
@@ -78,10 +78,10 @@ internal static class ProcessingEntries
             ["time"] = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
             ["message"] = message,
         };
-        return Api.ApiJson.Bytes(writer => entry.WriteTo(writer));
+        return Api.ApiJson.Serialize(writer => entry.WriteTo(writer));
     }
 
-    private static JsonArray CausesOf(Exception? error)
+    private static JsonArray ListCauses(Exception? error)
     {
         var causes = new JsonArray();
         for (; error is not null; error = error.InnerException)
@@ -93,7 +93,7 @@ internal static class ProcessingEntries
     }
 
     /// <summary>Values as rows hold them: a STRUCT is an array of its fields, a MAP one of pairs, and times are numbers.</summary>
-    private static JsonNode? JsonOf(object? value) => value switch
+    private static JsonNode? ToJson(object? value) => value switch
     {
         null => null,
         bool truth => truth,
@@ -103,8 +103,8 @@ internal static class ProcessingEntries
         decimal number => number,
         string text => text,
         byte[] bytes => Convert.ToBase64String(bytes),
-        IDictionary map => new JsonArray([.. map.Keys.Cast<object>().Select(key => new JsonArray(JsonOf(key), JsonOf(map[key])))]),
-        IEnumerable items => new JsonArray([.. items.Cast<object?>().Select(JsonOf)]),
+        IDictionary map => new JsonArray([.. map.Keys.Cast<object>().Select(key => new JsonArray(ToJson(key), ToJson(map[key])))]),
+        IEnumerable items => new JsonArray([.. items.Cast<object?>().Select(ToJson)]),
         _ => Convert.ToString(value, CultureInfo.InvariantCulture),
     };
 }

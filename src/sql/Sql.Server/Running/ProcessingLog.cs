@@ -15,7 +15,7 @@ internal sealed partial class ProcessingLog(MilenaClient client, ProcessingLogOp
     private const int MaxPendingBytes = 8 << 20;
 
     private long _pendingBytes;
-    private long _lost;
+    private long _lostEntries;
 
     public string Topic => options.Topic;
 
@@ -42,19 +42,19 @@ internal sealed partial class ProcessingLog(MilenaClient client, ProcessingLogOp
             return Task.CompletedTask;
         }
 
-        return SupervisedLoop.Restarts((error, _) => NotCreated(error))
-            .Unless(error => !FailureClassifier.IsTransient(error), NotCreated)
+        return SupervisedLoop.Restarts((error, _) => LogSetupFailure(error))
+            .Unless(error => !FailureClassifier.IsTransient(error), LogSetupFailure)
             .RunAsync(() => CreateTopicIfMissingAsync(stopping), stopping);
     }
 
-    public void NotCreated(Exception error) => NotSetUp(logger, options.Topic, error.Message);
+    public void LogSetupFailure(Exception error) => NotSetUp(logger, options.Topic, error.Message);
 
-    public void Unreadable(Plan query, FailedRecord failed) => Write(ProcessingEntries.Unreadable(query.Id, failed, options.HasRows));
+    public void WriteDeserializationError(Plan query, FailedRecord failed) => WriteInBackground(ProcessingEntries.CreateDeserializationError(query.Id, failed, options.HasRows));
 
-    public void Unprocessed(Plan query, string message, Exception? cause, object?[]? row) =>
-        Write(ProcessingEntries.Unprocessed(query.Id, message, cause, options.HasRows ? row : null));
+    public void WriteProcessingError(Plan query, string message, Exception? cause, object?[]? row) =>
+        WriteInBackground(ProcessingEntries.CreateProcessingError(query.Id, message, cause, options.HasRows ? row : null));
 
-    public void Failed(Plan query, string node, Exception error) => Write(ProcessingEntries.Failure(query.Id, node, error));
+    public void WriteQueryFailure(Plan query, string node, Exception error) => WriteInBackground(ProcessingEntries.CreateQueryFailure(query.Id, node, error));
 
     private async Task CreateTopicIfMissingAsync(CancellationToken stopping)
     {
@@ -66,16 +66,16 @@ internal sealed partial class ProcessingLog(MilenaClient client, ProcessingLogOp
         }
     }
 
-    private void Write(byte[] entry) => _ = SendAsync(entry);
+    private void WriteInBackground(byte[] entry) => _ = SendEntryAsync(entry);
 
-    private async Task SendAsync(byte[] entry)
+    private async Task SendEntryAsync(byte[] entry)
     {
         try
         {
             var pendingBytes = Interlocked.Add(ref _pendingBytes, entry.Length);
             if (pendingBytes > MaxPendingBytes)
             {
-                Lose("entries come faster than the topic takes them");
+                CountLostEntry("entries come faster than the topic takes them");
                 return;
             }
 
@@ -83,7 +83,7 @@ internal sealed partial class ProcessingLog(MilenaClient client, ProcessingLogOp
         }
         catch (Exception e)
         {
-            Lose(e.Message);
+            CountLostEntry(e.Message);
         }
         finally
         {
@@ -91,10 +91,10 @@ internal sealed partial class ProcessingLog(MilenaClient client, ProcessingLogOp
         }
     }
 
-    private void Lose(string reason)
+    private void CountLostEntry(string reason)
     {
         // Log only at powers of two, because bad records would otherwise flood the node's log.
-        var lost = Interlocked.Increment(ref _lost);
+        var lost = Interlocked.Increment(ref _lostEntries);
         if (long.IsPow2(lost))
         {
             Lost(logger, options.Topic, lost, reason);

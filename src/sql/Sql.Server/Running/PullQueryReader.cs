@@ -53,7 +53,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
     {
         if (!source.IsTable)
         {
-            var spans = await SpansAsync(source.Topic, RecordRange.All, cancellation);
+            var spans = await FindOffsetSpansAsync(source.Topic, RecordRange.All, cancellation);
             await foreach (var record in ReadSpansAsync(source.Topic, spans, cancellation))
             {
                 yield return record;
@@ -66,15 +66,15 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         var listBytes = 0L;
         if (key is null)
         {
-            records = await QueryAsync(source, table => table.AllAsync(cancellation), cancellation);
+            records = await QueryTableAsync(source, table => table.ReadAllAsync(cancellation), cancellation);
             listBytes = (long)Sizes.Entry * records.Count;
         }
         else
         {
-            records = await QueryAsync(source, table => table.FindAsync(key, cancellation), cancellation);
+            records = await QueryTableAsync(source, table => table.FindAsync(key, cancellation), cancellation);
         }
 
-        using var reserved = Reserve(listBytes);
+        using var reserved = ReserveMemory(listBytes);
         foreach (var record in records)
         {
             yield return record;
@@ -87,17 +87,17 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         if (source.IsTable)
         {
             // The rows of a table have the order of their keys, so it counts as one partition.
-            var records = await QueryAsync(source, table => table.AllAsync(cancellation), cancellation);
-            var parts = Divide([new OffsetSpan(0, 0, records.Count)], keepsPartitions);
+            var records = await QueryTableAsync(source, table => table.ReadAllAsync(cancellation), cancellation);
+            var parts = DivideAmongReaders([new OffsetSpan(0, 0, records.Count)], keepsPartitions);
             return [.. parts.Select(part => ReadSlice(records, part[0]).ToAsyncEnumerable())];
         }
 
-        var spans = await SpansAsync(source.Topic, range, cancellation);
-        return [.. Divide(spans, keepsPartitions).Select(part => ReadSpansAsync(source.Topic, part, cancellation))];
+        var spans = await FindOffsetSpansAsync(source.Topic, range, cancellation);
+        return [.. DivideAmongReaders(spans, keepsPartitions).Select(part => ReadSpansAsync(source.Topic, part, cancellation))];
 
         IEnumerable<StoredRecord> ReadSlice(IReadOnlyList<StoredRecord> records, OffsetSpan span)
         {
-            using var reserved = Reserve(Sizes.Entry * span.Length);
+            using var reserved = ReserveMemory(Sizes.Entry * span.Length);
             for (var index = (int)span.FromOffset; index < span.EndOffset; index++)
             {
                 cancellation.ThrowIfCancellationRequested();
@@ -110,10 +110,10 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
     {
         if (source.IsTable)
         {
-            return await QueryAsync(source, table => table.CountAsync(cancellation), cancellation);
+            return await QueryTableAsync(source, table => table.CountAsync(cancellation), cancellation);
         }
 
-        var spans = await SpansAsync(source.Topic, range, cancellation);
+        var spans = await FindOffsetSpansAsync(source.Topic, range, cancellation);
         return spans.Sum(span => span.Length);
     }
 
@@ -121,22 +121,22 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
     {
         var chunkLength = Math.Min(BlockLength, ColumnBatch.MaxCount);
         var versions = new Dictionary<int, LogVersion>();
-        var spans = await SpansAsync(source.Topic, range, cancellation, versions);
+        var spans = await FindOffsetSpansAsync(source.Topic, range, cancellation, versions);
         var isWorthCaching = Cache.IsEnabled && spans.Exists(span => span.Length >= chunkLength);
-        var isCached = isWorthCaching && await KeepsRecordsAsync(source.Topic, cancellation);
-        return new ScanPlan(Divide(spans, keepsPartitions), chunkLength, isCached ? versions : []);
+        var isCached = isWorthCaching && await IsUncompactedAsync(source.Topic, cancellation);
+        return new ScanPlan(DivideAmongReaders(spans, keepsPartitions), chunkLength, isCached ? versions : []);
     }
 
     public IBatchCursor Open(string topic) => new BatchCursor(client, topic, Memory);
 
-    public KeylessRecords? FindKeyless(Source table) => _tables.GetValueOrDefault(NameOf(table))?.Value.Keyless;
+    public KeylessRecords? FindKeyless(Source table) => _tables.GetValueOrDefault(GetTableKey(table))?.Value.Keyless;
 
     /// <summary>Waits for a while, then releases idle copies. Otherwise they would hold their memory until a table is queried again.</summary>
     public async Task SweepAsync(CancellationToken stopping)
     {
         await Task.Delay(Idle / 10, stopping);
         Cache.DropIdle(Idle);
-        await DropIdleAsync();
+        await DropIdleTablesAsync();
     }
 
     public async ValueTask DisposeAsync()
@@ -146,26 +146,26 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         await Task.WhenAll(tables.Select(table => table.DisposeAsync().AsTask()));
     }
 
-    private static string NameOf(Source table) => $"{table.Topic} {table.Window?.Kind}";
+    private static string GetTableKey(Source table) => $"{table.Topic} {table.Window?.Kind}";
 
-    private MemoryAccount Reserve(long bytes)
+    private MemoryAccount ReserveMemory(long bytes)
     {
         var account = StatementBudget.OpenAccount(Memory, "The query");
         account.Add(bytes);
         return account;
     }
 
-    private List<List<OffsetSpan>> Divide(List<OffsetSpan> spans, bool keepsPartitions)
+    private List<List<OffsetSpan>> DivideAmongReaders(List<OffsetSpan> spans, bool keepsPartitions)
     {
         var recordCount = spans.Sum(span => span.Length);
         var readerCount = (int)Math.Clamp(recordCount / RecordsPerReader, 1, MaxReaders);
         return OffsetSpan.Divide(spans, readerCount, keepsPartitions);
     }
 
-    private async Task<T> QueryAsync<T>(Source source, Func<FollowedTable, Task<T>> query, CancellationToken cancellation)
+    private async Task<T> QueryTableAsync<T>(Source source, Func<FollowedTable, Task<T>> query, CancellationToken cancellation)
     {
-        await DropIdleAsync();
-        var name = NameOf(source);
+        await DropIdleTablesAsync();
+        var name = GetTableKey(source);
         while (true)
         {
             var table = _tables.GetOrAdd(name, _ => new Lazy<FollowedTable>(() => new FollowedTable(client, source.Topic, source.Window, Memory)));
@@ -189,7 +189,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         }
     }
 
-    private async ValueTask DropIdleAsync()
+    private async ValueTask DropIdleTablesAsync()
     {
         foreach (var idle in _tables.Where(table => table.Value.IsValueCreated && table.Value.Value.IdleFor > Idle))
         {
@@ -220,7 +220,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
     /// Whether a topic is known not to be compacted. Otherwise its cached columns are dropped, because the cache cannot
     /// detect that the log cleaner has removed records.
     /// </summary>
-    private async Task<bool> KeepsRecordsAsync(string topic, CancellationToken cancellation)
+    private async Task<bool> IsUncompactedAsync(string topic, CancellationToken cancellation)
     {
         try
         {
@@ -241,7 +241,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
 
     /// <summary>The spans of a topic's current offsets that may contain records of the range.</summary>
     /// <param name="versions">Receives the log version of each partition whose topic id and epoch are known.</param>
-    private async Task<List<OffsetSpan>> SpansAsync(
+    private async Task<List<OffsetSpan>> FindOffsetSpansAsync(
         string topic, RecordRange range, CancellationToken cancellation, Dictionary<int, LogVersion>? versions = null)
     {
         await using var consumer = client.CreateConsumer<byte[], byte[]>(null, QueryOptions.Reading);
@@ -265,7 +265,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         var ends = await consumer.EndOffsetsAsync(partitions, cancellation);
         var starts = range.FromTimeMs switch
         {
-            > 0 => await consumer.OffsetsAsync(partitions, range.FromTimeMs, readCommitted: true, cancellation),
+            > 0 => await consumer.QueryOffsetsAsync(partitions, range.FromTimeMs, readCommitted: true, cancellation),
             _ => await consumer.BeginningOffsetsAsync(partitions, cancellation),
         };
         var spans = new List<OffsetSpan>();
@@ -281,7 +281,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
 
             if (range.Summaries is { } summaries && versions.TryGetValue(span.Partition, out var version))
             {
-                spans.AddRange(summaries.Cut(span, version));
+                spans.AddRange(summaries.PruneBlocks(span, version));
             }
             else
             {
@@ -298,7 +298,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         string topic, List<OffsetSpan> spans, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var buffers = new FetchBuffers(Memory);
-        using var reserved = Reserve(buffers.Bytes);
+        using var reserved = ReserveMemory(buffers.Bytes);
         await using var consumer = client.CreateConsumer<byte[], byte[]>(null, buffers.Options);
         var spansByPartition = spans.GroupBy(span => span.Partition)
             .ToDictionary(group => group.Key, group => new Queue<OffsetSpan>(group));
@@ -309,7 +309,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
             {
                 if (spansByPartition.TryGetValue(record.Partition, out var partitionSpans) && record.Offset < partitionSpans.Peek().EndOffset)
                 {
-                    yield return record.Stored();
+                    yield return record.ToStoredRecord();
                 }
             }
 
@@ -336,7 +336,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
 
 internal static class Reading
 {
-    public static StoredRecord Stored(this ConsumedRecord<byte[], byte[]> record) =>
+    public static StoredRecord ToStoredRecord(this ConsumedRecord<byte[], byte[]> record) =>
         new(record.Key, record.Value, record.Timestamp.ToUnixTimeMilliseconds(), record.Headers)
         {
             Partition = record.Partition,

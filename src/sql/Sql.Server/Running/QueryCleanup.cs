@@ -20,7 +20,7 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
     private static readonly int[] UnknownSubject = [40401, 40404];
 
     private readonly CancellationTokenSource _stopping = new();
-    private readonly ConcurrentDictionary<Task, bool> _running = [];
+    private readonly ConcurrentDictionary<Task, bool> _deletions = [];
 
     /// <summary>By group: the internal topics of queries that were terminated by replayed statements.</summary>
     private readonly Dictionary<string, IReadOnlyList<string>> _earlierGroups = [];
@@ -30,11 +30,11 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
     private bool _hasCaughtUp;
 
     /// <summary>Deletes the consumer group and the internal topics of a terminated query.</summary>
-    public void OfQuery(string group, IReadOnlyList<string> topics)
+    public void CleanUpQuery(string group, IReadOnlyList<string> topics)
     {
         if (_hasCaughtUp)
         {
-            Keep(DeleteAsync(group, topics));
+            TrackDeletion(DeleteGroupAndTopicsAsync(group, topics));
         }
         else
         {
@@ -43,7 +43,7 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
     }
 
     /// <summary>Remembers a topic that a replayed statement dropped. For a new statement, the node that accepted it deletes the topic.</summary>
-    public void OfTopic(string topic, Guid id)
+    public void RememberDroppedTopic(string topic, Guid id)
     {
         if (!_hasCaughtUp)
         {
@@ -52,18 +52,18 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
     }
 
     /// <summary>Cancels the deletion of a topic, because a later statement uses it.</summary>
-    public void InUse(string topic) => _earlierTopics.Remove(topic);
+    public void CancelTopicDeletion(string topic) => _earlierTopics.Remove(topic);
 
     /// <summary>Starts to delete the leftovers of the replayed statements.</summary>
     /// <param name="topics">The topics that are in use now.</param>
-    public void CaughtUp(IEnumerable<string> topics)
+    public void OnCaughtUp(IEnumerable<string> topics)
     {
         if (!_hasCaughtUp)
         {
             _hasCaughtUp = true;
             var used = topics.ToHashSet();
             var unusedTopics = _earlierTopics.Where(topic => !used.Contains(topic.Key)).ToDictionary();
-            Keep(FinishAsync(_earlierGroups, unusedTopics));
+            TrackDeletion(DeleteLeftoversAsync(_earlierGroups, unusedTopics));
         }
     }
 
@@ -101,29 +101,29 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
 
         if (id != Guid.Empty)
         {
-            await DeleteAloneAsync(() => client.Admin.DeleteTopicAsync(id, cancellation));
+            await DeleteIgnoringUnknownTopicAsync(() => client.Admin.DeleteTopicAsync(id, cancellation));
         }
         else if (exists)
         {
-            await DeleteAloneAsync(() => client.Admin.DeleteTopicAsync(topic, cancellation));
+            await DeleteIgnoringUnknownTopicAsync(() => client.Admin.DeleteTopicAsync(topic, cancellation));
         }
     }
 
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
-        await Task.WhenAll(_running.Keys).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(_deletions.Keys).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _stopping.Dispose();
     }
 
-    private async Task FinishAsync(Dictionary<string, IReadOnlyList<string>> groups, Dictionary<string, Guid> topics)
+    private async Task DeleteLeftoversAsync(Dictionary<string, IReadOnlyList<string>> groups, Dictionary<string, Guid> topics)
     {
         if (groups.Count + topics.Count == 0)
         {
             return;
         }
 
-        await KeepTryingAsync("what earlier queries have left", async () =>
+        await RetryDeletionAsync("what earlier queries have left", async () =>
         {
             var existingTopics = (await client.Admin.ListTopicsAsync(includeInternal: true, _stopping.Token))
                 .ToDictionary(topic => topic.Name, topic => topic.Id);
@@ -140,13 +140,13 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
             {
                 if (existingGroups.Contains(group) || internalTopics.Any(existingTopics.ContainsKey))
                 {
-                    Keep(DeleteAsync(group, internalTopics));
+                    TrackDeletion(DeleteGroupAndTopicsAsync(group, internalTopics));
                 }
             }
         });
     }
 
-    private Task DeleteAsync(string group, IReadOnlyList<string> topics) => KeepTryingAsync(group, async () =>
+    private Task DeleteGroupAndTopicsAsync(string group, IReadOnlyList<string> topics) => RetryDeletionAsync(group, async () =>
     {
         try
         {
@@ -161,11 +161,11 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
         foreach (var topic in topics)
         {
             // Deleting by name is safe: the name contains the group's name, which no other query has.
-            await DeleteAloneAsync(() => client.Admin.DeleteTopicAsync(topic, _stopping.Token));
+            await DeleteIgnoringUnknownTopicAsync(() => client.Admin.DeleteTopicAsync(topic, _stopping.Token));
         }
     });
 
-    private static async Task DeleteAloneAsync(Func<Task> delete)
+    private static async Task DeleteIgnoringUnknownTopicAsync(Func<Task> delete)
     {
         try
         {
@@ -177,7 +177,7 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
         }
     }
 
-    private Task KeepTryingAsync(string what, Func<Task> delete) => SupervisedLoop
+    private Task RetryDeletionAsync(string what, Func<Task> delete) => SupervisedLoop
         .Restarts((error, _) => NotYet(logger, what, error.Message))
         .Unless(
             error => error is not ClientException { Code: ErrorCode.NonEmptyGroup } && !FailureClassifier.IsTransient(error),
@@ -185,10 +185,10 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
         .WithBackoff(RetryBackoff, RetryBackoff)
         .RunAsync(delete, _stopping.Token);
 
-    private void Keep(Task task)
+    private void TrackDeletion(Task task)
     {
-        _running[task] = true;
-        task.ContinueWith(ended => _running.TryRemove(ended, out _), TaskScheduler.Default);
+        _deletions[task] = true;
+        task.ContinueWith(ended => _deletions.TryRemove(ended, out _), TaskScheduler.Default);
     }
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "{What} cannot be deleted yet: {Reason}")]

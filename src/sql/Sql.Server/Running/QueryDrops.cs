@@ -12,7 +12,7 @@ namespace Milena.Sql.Server.Running;
 internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog, ILogger logger)
 {
     /// <summary>The offset that was counted last in each partition. A record counts once, even if it is late for several windows.</summary>
-    private readonly ConcurrentDictionary<TopicPartition, long> _counted = new();
+    private readonly ConcurrentDictionary<TopicPartition, long> _lastCountedOffsets = new();
 
     /// <summary>A query that reads the processing log would find a problem in its own entry again, without end.</summary>
     private readonly ProcessingLog? _log = plan.Sources.Any(source => source.Topic == processingLog?.Topic) ? null : processingLog;
@@ -23,7 +23,7 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
     public bool IsPush { get; init; }
 
     /// <summary>Adds the handlers for the records that the topology reads and drops.</summary>
-    public StreamsOptions Watch(StreamsOptions options) => options with
+    public StreamsOptions AddHandlers(StreamsOptions options) => options with
     {
         OnUnreadable = failed =>
         {
@@ -31,9 +31,9 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
             if (response == ErrorResponse.Continue)
             {
                 var record = failed.Record;
-                var cause = DropCauses.Unreadable(SourceOf(record.Topic), failed.IsOfKey, failed.Error);
-                Add(cause, (record.TopicPartition, record.Offset), failed.Error);
-                _log?.Unreadable(plan, failed);
+                var cause = DropCauses.Unreadable(FindSource(record.Topic), failed.IsOfKey, failed.Error);
+                CountRecordOnce(cause, (record.TopicPartition, record.Offset), failed.Error);
+                _log?.WriteDeserializationError(plan, failed);
             }
 
             return response;
@@ -41,7 +41,7 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
         OnDropped = OnDropped,
         Consumer = options.Consumer with { OnSkipped = OnSkipped },
         // The records of internal topics were counted in their sources.
-        OnRead = (topic, count) => Counter.AddRead(SourceOf(topic) is null ? 0 : count),
+        OnRead = (topic, count) => Counter.AddRead(FindSource(topic) is null ? 0 : count),
     };
 
     /// <summary>Listens for the problems with rows in the work that the calling method starts from now on.</summary>
@@ -57,14 +57,14 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
         var message = "An expression cannot be computed, and counts as null.";
         if (problem.Drop is { } cause)
         {
-            Add(cause, task()?.Source, problem.Error);
+            CountRecordOnce(cause, task()?.Source, problem.Error);
             message = $"A row is left out: {cause.Cause}.";
         }
 
-        _log?.Unprocessed(plan, message, problem.Error, problem.Row);
+        _log?.WriteProcessingError(plan, message, problem.Error, problem.Row);
     });
 
-    private Source? SourceOf(string? topic) => plan.Sources.FirstOrDefault(source => source.Topic == topic);
+    private Source? FindSource(string? topic) => plan.Sources.FirstOrDefault(source => source.Topic == topic);
 
     private void OnDropped(string reason, (TopicPartition Partition, long Offset)? position)
     {
@@ -75,13 +75,13 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
 
         if (reason == DroppedRecords.NoTime)
         {
-            Add(DropCauses.NoTime(SourceOf(position?.Partition.Topic)), position, error: null);
+            CountRecordOnce(DropCauses.NoTime(FindSource(position?.Partition.Topic)), position, error: null);
         }
         else if (reason is not (DroppedRecords.NoForeignKey or DroppedRecords.NoKeyOrValue))
         {
             // The two excluded reasons are not errors: a null foreign key matches nothing, and a stream's record
             // without a value is not a row. JoinSide reports null keys.
-            Add(new DropCause(reason), position, error: null);
+            CountRecordOnce(new DropCause(reason), position, error: null);
         }
 
         var record = "A record";
@@ -90,40 +90,40 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
             record = $"The record of {position.Value.Partition} at offset {position.Value.Offset}";
         }
 
-        _log?.Unprocessed(plan, $"{record} is left out: {reason}.", cause: null, row: null);
+        _log?.WriteProcessingError(plan, $"{record} is left out: {reason}.", cause: null, row: null);
     }
 
     /// <summary>Only sources count: the query deletes from its internal topics what it has processed.</summary>
     private void OnSkipped(TopicPartition partition, long offset, long nextOffset)
     {
-        if (SourceOf(partition.Topic) is not null && DropCause.OfSkip(partition.Topic, partition.Partition, offset, nextOffset) is { } cause)
+        if (FindSource(partition.Topic) is not null && DropCause.OfSkip(partition.Topic, partition.Partition, offset, nextOffset) is { } cause)
         {
             Counter.AddRead(nextOffset - offset);
-            Count(cause, nextOffset - offset, error: null);
+            CountAndLog(cause, nextOffset - offset, error: null);
         }
     }
 
-    private void Add(DropCause cause, (TopicPartition Partition, long Offset)? position, Exception? error)
+    private void CountRecordOnce(DropCause cause, (TopicPartition Partition, long Offset)? position, Exception? error)
     {
         if (position is not null)
         {
             var (partition, offset) = position.Value;
-            if (_counted.GetValueOrDefault(partition, -1) == offset)
+            if (_lastCountedOffsets.GetValueOrDefault(partition, -1) == offset)
             {
                 return;
             }
 
-            _counted[partition] = offset;
-            if (!IsPush || SourceOf(partition.Topic) is not null)
+            _lastCountedOffsets[partition] = offset;
+            if (!IsPush || FindSource(partition.Topic) is not null)
             {
                 cause = cause with { Topic = partition.Topic, Partition = partition.Partition, Offset = offset };
             }
         }
 
-        Count(cause, 1, error);
+        CountAndLog(cause, 1, error);
     }
 
-    private void Count(DropCause cause, long count, Exception? error)
+    private void CountAndLog(DropCause cause, long count, Exception? error)
     {
         if (Counter.AddDropped(cause, count))
         {

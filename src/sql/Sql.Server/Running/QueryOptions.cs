@@ -13,12 +13,12 @@ namespace Milena.Sql.Server.Running;
 internal static class QueryOptions
 {
     /// <summary>ksqlDB's default, which is shorter than that of Kafka Streams.</summary>
-    private const int CommitMs = 2000;
+    private const int DefaultCommitMs = 2000;
 
     /// <summary>
     /// The interval with exactly-once. It is short because results become visible only at a commit, and each query in a chain adds one interval.
     /// </summary>
-    private const int CommitOnceMs = 100;
+    private const int ExactlyOnceCommitMs = 100;
     public const string Guarantee = "processing.guarantee";
 
     private const string Heartbeat = "heartbeat.interval.ms";
@@ -27,7 +27,7 @@ internal static class QueryOptions
     private const int MinIntervalMs = 100;
 
     private static readonly TimeSpan MaxPurgeInterval = TimeSpan.FromHours(1);
-    private static readonly StreamsOptions Usual = new();
+    private static readonly StreamsOptions Defaults = new();
 
     /// <summary>
     /// More threads would be idle. Each thread has its own clients, so a statement that asks for a million would crash all nodes,
@@ -41,7 +41,7 @@ internal static class QueryOptions
         if (plan.View is not null)
         {
             // Nothing is visible before a commit, so a view emits only the last change of each group until then.
-            return Of(OfViews(plan.Settings), logs) with { EmitsEagerly = false, Tables = TablesOf(plan.Topology) };
+            return Of(WithViewGuarantee(plan.Settings), logs) with { EmitsEagerly = false, Tables = FindTableStoresByTopic(plan.Topology) };
         }
 
         var settings = plan.Settings;
@@ -59,10 +59,10 @@ internal static class QueryOptions
     }
 
     /// <summary>A view always runs exactly once: a record that counted twice would leave wrong rows for ever.</summary>
-    public static SqlSettings OfViews(SqlSettings settings) => settings.With(Guarantee, "exactly_once_v2");
+    public static SqlSettings WithViewGuarantee(SqlSettings settings) => settings.With(Guarantee, "exactly_once_v2");
 
     /// <summary>The topics of which a new persistent query reads only new records. A materialized view has none.</summary>
-    public static IEnumerable<string> ReadFromEnd(AddQuery query)
+    public static IEnumerable<string> FindTopicsReadFromEnd(AddQuery query)
     {
         var sources = query.Planned?.From.Sources
             ?? query.PlannedView!.Value.View.Sources.Where(source => !source.IsTable && query.Sink.View is null);
@@ -71,18 +71,18 @@ internal static class QueryOptions
 
     public static StreamsOptions Of(SqlSettings settings, ILoggerFactory logs) => new()
     {
-        ExactlyOnce = IsOnce(settings),
+        ExactlyOnce = IsExactlyOnce(settings),
         Threads = Math.Min(FindPositiveInteger(settings, "num.stream.threads") ?? 1, MaxThreads),
         CommitInterval = GetCommitInterval(settings),
         Producer = GetProducerOptions(settings),
         MaxTaskIdle = GetMaxTaskIdle(settings),
         ReplicationFactor = FindPositiveInteger(settings, "replication.factor"),
-        PurgeInterval = FindInterval(settings, Purge, MaxPurgeInterval) ?? Usual.PurgeInterval,
+        PurgeInterval = FindInterval(settings, Purge, MaxPurgeInterval) ?? Defaults.PurgeInterval,
         // Read only committed records. Otherwise another query's uncommitted results would count twice if that query restarts.
-        Consumer = Reading with { HeartbeatInterval = HeartbeatOf(settings) },
+        Consumer = Reading with { HeartbeatInterval = GetHeartbeatInterval(settings) },
         OnUnreadable = failed =>
         {
-            var mustFail = FailureClassifier.SparesRecord(failed.Error) || FailsOnUnreadable(settings);
+            var mustFail = FailureClassifier.MayRecordBeValid(failed.Error) || FailsOnUnreadable(settings);
             return mustFail ? ErrorResponse.Fail : ErrorResponse.Continue;
         },
         // A failed query reports its error and restarts by itself.
@@ -92,7 +92,7 @@ internal static class QueryOptions
 
     private static TimeSpan GetCommitInterval(SqlSettings settings)
     {
-        var defaultMs = IsOnce(settings) ? CommitOnceMs : CommitMs;
+        var defaultMs = IsExactlyOnce(settings) ? ExactlyOnceCommitMs : DefaultCommitMs;
         return TimeSpan.FromMilliseconds(FindPositiveInteger(settings, "commit.interval.ms") ?? defaultMs);
     }
 
@@ -100,10 +100,10 @@ internal static class QueryOptions
     {
         if (FindPositiveInteger(settings, "transaction.timeout.ms") is not { } timeoutMs)
         {
-            return Usual.Producer;
+            return Defaults.Producer;
         }
 
-        return Usual.Producer with { TransactionTimeout = TimeSpan.FromMilliseconds(timeoutMs) };
+        return Defaults.Producer with { TransactionTimeout = TimeSpan.FromMilliseconds(timeoutMs) };
     }
 
     private static TimeSpan GetMaxTaskIdle(SqlSettings settings)
@@ -117,7 +117,7 @@ internal static class QueryOptions
     }
 
     /// <returns>Null if the view reads only streams.</returns>
-    private static ILookup<string, string>? TablesOf(Topology view)
+    private static ILookup<string, string>? FindTableStoresByTopic(Topology view)
     {
         var tables = view.Nodes.SelectMany(node => node.Stores, (node, store) => (Node: node, Store: store))
             .Where(use => use.Store.StartsWith(ViewTopology.TablePrefix, StringComparison.Ordinal))
@@ -129,7 +129,7 @@ internal static class QueryOptions
     }
 
     /// <summary>At most a third of the session timeout, so that a member stays in its group.</summary>
-    private static TimeSpan HeartbeatOf(SqlSettings settings)
+    private static TimeSpan GetHeartbeatInterval(SqlSettings settings)
     {
         var max = Reading.SessionTimeout / 3;
         return FindInterval(settings, ConsumerHeartbeat, max)
@@ -159,8 +159,8 @@ internal static class QueryOptions
         {
             case CreateView:
             case CreateAs create
-                when ViewRouting.FindLimit(create.Query, catalog, settings.Functions, isPush: false) is not null:
-                Check(OfViews(settings));
+                when ViewRouting.FindPlannerLimitation(create.Query, catalog, settings.Functions, isPush: false) is not null:
+                Check(WithViewGuarantee(settings));
                 break;
             case CreateAs or InsertInto:
                 Check(settings);
@@ -188,7 +188,7 @@ internal static class QueryOptions
     /// <summary>Checks the settings that come with a statement against the server's deny list.</summary>
     /// <param name="server">The server's settings, which list the settings that statements must not override.</param>
     /// <exception cref="SqlException">The statement overrides a denied setting.</exception>
-    public static void CheckGiven(IReadOnlyDictionary<string, string> given, SqlSettings server)
+    public static void CheckDenyList(IReadOnlyDictionary<string, string> given, SqlSettings server)
     {
         var overrides = new SqlSettings(given);
         var denied = (server[KnownSettings.DenyList] ?? "")
@@ -205,7 +205,7 @@ internal static class QueryOptions
     /// <summary>
     /// The consumer options of queries. They read only committed records, because another query's uncommitted results may be aborted.
     /// </summary>
-    public static ConsumerOptions Reading { get; } = Usual.Consumer with { ReadCommitted = true };
+    public static ConsumerOptions Reading { get; } = Defaults.Consumer with { ReadCommitted = true };
 
     /// <summary>
     /// Whether a query reads only new records. By default, tables and views are read from the beginning: they consist of all their records.
@@ -221,7 +221,7 @@ internal static class QueryOptions
 
     /// <summary>Whether a query runs with exactly-once processing. The older names of the guarantee mean the same.</summary>
     /// <exception cref="SqlException">There is no such guarantee.</exception>
-    public static bool IsOnce(SqlSettings settings) => settings[Guarantee]?.ToLowerInvariant() switch
+    public static bool IsExactlyOnce(SqlSettings settings) => settings[Guarantee]?.ToLowerInvariant() switch
     {
         null or "at_least_once" => false,
         "exactly_once" or "exactly_once_beta" or "exactly_once_v2" => true,

@@ -17,7 +17,7 @@ internal sealed class QueryView(
     private const string Error = "ERROR";
 
     /// <summary>The queries that read a deleted topic, by id. They do not fail, since the topic may come back, and would look healthy.</summary>
-    private volatile IReadOnlyDictionary<string, QueryError> _starved = new Dictionary<string, QueryError>();
+    private volatile IReadOnlyDictionary<string, QueryError> _missingTopicErrors = new Dictionary<string, QueryError>();
 
     /// <summary>What the last refresh has found for each query, by id; null for a healthy one.</summary>
     private volatile Dictionary<string, WorkHealth?> _health = [];
@@ -27,7 +27,7 @@ internal sealed class QueryView(
     /// <summary>The errors of a node's failed queries that are waiting to restart, by query id.</summary>
     public static IReadOnlyDictionary<string, QueryError> FailuresOf(ClusterHost host) =>
         host.Queries.Where(query => query.Value is { HasFailed: true, LastError: not null })
-            .ToDictionary(query => query.Key, query => ErrorOf(query.Value.LastError!.Value));
+            .ToDictionary(query => query.Key, query => ToQueryError(query.Value.LastError!.Value));
 
     public async Task RefreshAsync(CancellationToken cancellation)
     {
@@ -37,16 +37,16 @@ internal sealed class QueryView(
             // Requests for a group without a coordinator would last until their timeout.
             await others.RefreshAsync([.. plans.Where(HasCoordinator)], cancellation);
             var inputs = plans.SelectMany(plan => plan.Sources.Select(source => (plan.Id, source.Topic))).ToList();
-            var topics = await admin.DescribeTopicsAsync(plans.SelectMany(TopicsOf).Distinct(), cancellation: cancellation);
+            var topics = await admin.DescribeTopicsAsync(plans.SelectMany(ListTopics).Distinct(), cancellation: cancellation);
             var leaderless = topics.Values.Values.Where(topic => topic.Partitions.Any(partition => partition.Leader is null))
                 .Select(topic => topic.Name)
                 .ToHashSet();
-            _health = plans.ToDictionary(plan => plan.Id, plan => leaderless.Overlaps(TopicsOf(plan)) ? WorkHealth.Leaderless : null);
-            _starved = inputs.Where(entry => topics.Errors.GetValueOrDefault(entry.Topic)?.Code == ErrorCode.UnknownTopicOrPartition)
+            _health = plans.ToDictionary(plan => plan.Id, plan => leaderless.Overlaps(ListTopics(plan)) ? WorkHealth.Leaderless : null);
+            _missingTopicErrors = inputs.Where(entry => topics.Errors.GetValueOrDefault(entry.Topic)?.Code == ErrorCode.UnknownTopicOrPartition)
                 .DistinctBy(entry => entry.Id)
                 .ToDictionary(
                     entry => entry.Id,
-                    entry => ErrorOf((DateTimeOffset.UtcNow, $"The topic {entry.Topic} does not exist. Create it again, or terminate the query.")));
+                    entry => ToQueryError((DateTimeOffset.UtcNow, $"The topic {entry.Topic} does not exist. Create it again, or terminate the query.")));
         }
         catch (ClientException)
         {
@@ -107,9 +107,9 @@ internal sealed class QueryView(
             .Select(partition => new TopicPartition(topic.Name, partition.Partition)));
         var specs = partitions.Intersect(partitionsWithLeader).ToDictionary(partition => partition, _ => OffsetSpec.Latest);
         var ends = await admin.ListOffsetsAsync(specs, cancellation: cancellation);
-        var names = plan.Topology.NamesFor(host.GroupOf(plan));
+        var names = plan.Topology.CreateTopicNames(host.GroupOf(plan));
         var tasks =
-            from subtopology in Subtopology.Of(plan.Topology)
+            from subtopology in Subtopology.SplitTopology(plan.Topology)
             from partition in partitions
             where subtopology.Sources.Any(source => source.Reads(partition.Topic, names))
             orderby subtopology.Id, partition.Partition
@@ -127,7 +127,7 @@ internal sealed class QueryView(
     private QueryStatus GetRunningStatus(string query, PersistentQuery running)
     {
         var byNode = ListPeers().ToDictionary(node => node, node => GetPeerState(node, query));
-        var missingTopicError = _starved.GetValueOrDefault(query);
+        var missingTopicError = _missingTopicErrors.GetValueOrDefault(query);
         byNode[address] = running.HasFailed || missingTopicError is not null ? Error : Running;
 
         var errors = new List<QueryError>();
@@ -137,7 +137,7 @@ internal sealed class QueryView(
         }
         else if (running.LastError is { } lastError)
         {
-            errors.Add(ErrorOf(lastError));
+            errors.Add(ToQueryError(lastError));
         }
 
         foreach (var (node, failures) in others.Failures)
@@ -190,7 +190,7 @@ internal sealed class QueryView(
 
     private bool HasCoordinator(Plan plan) => findCoordinatorProblem(host.GroupOf(plan)) is null;
 
-    private static IEnumerable<string> TopicsOf(Plan plan) => plan.Sources.Append(plan.Sink).Select(source => source.Topic);
+    private static IEnumerable<string> ListTopics(Plan plan) => plan.Sources.Append(plan.Sink).Select(source => source.Topic);
 
-    private static QueryError ErrorOf((DateTimeOffset At, string Message) error) => new(error.At.ToUnixTimeMilliseconds(), error.Message, "UNKNOWN");
+    private static QueryError ToQueryError((DateTimeOffset At, string Message) error) => new(error.At.ToUnixTimeMilliseconds(), error.Message, "UNKNOWN");
 }

@@ -33,19 +33,19 @@ internal sealed class ReadAccess(UserPermissions rights, params IEnumerable<stri
     }
 
     /// <summary>The same results, each checked after it was computed: computing may wait for records that come after a denial.</summary>
-    public IAsyncEnumerable<T> Guard<T>(IAsyncEnumerable<T> results) => rights.Caller is null ? results : GuardAsync(results);
+    public IAsyncEnumerable<T> Guard<T>(IAsyncEnumerable<T> results) => rights.Caller is null ? results : CheckEachResultAsync(results);
 
-    private async IAsyncEnumerable<T> GuardAsync<T>(IAsyncEnumerable<T> results, [EnumeratorCancellation] CancellationToken cancellation = default)
+    private async IAsyncEnumerable<T> CheckEachResultAsync<T>(IAsyncEnumerable<T> results, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         await using var items = results.GetAsyncEnumerator(cancellation);
-        while (await MoveAsync(items))
+        while (await MoveNextAndCheckAsync(items))
         {
             yield return items.Current;
         }
     }
 
     /// <summary>Also checks at the end of the results and after an error: both reveal facts about the records.</summary>
-    private async ValueTask<bool> MoveAsync<T>(IAsyncEnumerator<T> items)
+    private async ValueTask<bool> MoveNextAndCheckAsync<T>(IAsyncEnumerator<T> items)
     {
         try
         {

@@ -75,13 +75,13 @@ internal sealed class ReaderQueries(MilenaClient client, TopicWriters writers, P
             }
 
             queuedBytes += Sizes.Entry + Sizes.Of(row);
-            queueGuard.KeepBytes(queuedBytes);
+            queueGuard.ReserveResultBytes(queuedBytes);
             results.Enqueue(new ResultRow(row, isGone));
         });
         var upstream = await writers.UpstreamOfAsync(plan, cancellation);
         var options = QueryOptions.Of(settings, logs) with { Consumer = buffers.Options, ReserveMemory = budget.Add, Upstream = upstream };
         var drops = new QueryDrops(plan, processingLog, logs.CreateLogger("Milena.Sql")) { IsPush = true };
-        var run = new SingleInstanceRun(plan.Topology, client, id, drops.Watch(options));
+        var run = new SingleInstanceRun(plan.Topology, client, id, drops.AddHandlers(options));
         var topicsReadFromEnd = plan.Sources
             .Where(source => QueryOptions.BeginsAtEnd(source, settings))
             .Where(source => plan.View is null || !source.IsTable)
@@ -90,16 +90,16 @@ internal sealed class ReaderQueries(MilenaClient client, TopicWriters writers, P
         try
         {
             // Fix the start offsets before responding: the client may write records at once, and expects to see them.
-            var startOffsets = await run.FindBeginAsync(topic => topicsReadFromEnd.Contains(topic) ? OffsetReset.Latest : OffsetReset.Earliest, cancellation);
+            var startOffsets = await run.FindStartOffsetsAsync(topic => topicsReadFromEnd.Contains(topic) ? OffsetReset.Latest : OffsetReset.Earliest, cancellation);
             var follow = (CancellationToken token) => run.RunAsync(startOffsets, results, token);
             if (push.FindWholeView(select) is { } view && !topicsReadFromEnd.Contains(view.Topic))
             {
-                var ranges = await new ViewTopics(client).RangesOfAsync([view.Topic], isStable: true, cancellation);
+                var ranges = await new ViewTopics(client).FetchOffsetRangesAsync([view.Topic], isStable: true, cancellation);
                 follow = token => new ViewFollower(client, view, buffers.Options, budget.Add).ReadAsync(ranges, token);
             }
 
             var columns = push.Columns.Select(column => new ResultColumn(column.Name, column.Type));
-            var rows = RowsAsync(plan, rights, drops, () => run.Context, follow);
+            var rows = StreamRowsAsync(plan, rights, drops, () => run.Context, follow);
             var access = new ReadAccess(rights, plan.Sources.Select(source => source.Topic));
             return new RowStream(id, [.. columns], IsPushQuery: true, select.Query.Limit, rows, drops.Counter, access);
         }
@@ -109,7 +109,7 @@ internal sealed class ReaderQueries(MilenaClient client, TopicWriters writers, P
         }
     }
 
-    private async IAsyncEnumerable<ResultRow> RowsAsync(
+    private async IAsyncEnumerable<ResultRow> StreamRowsAsync(
         Plan plan,
         UserPermissions rights,
         QueryDrops drops,
@@ -123,7 +123,7 @@ internal sealed class ReaderQueries(MilenaClient client, TopicWriters writers, P
         try
         {
             await using var rows = run(ending.Token).GetAsyncEnumerator(CancellationToken.None);
-            while (await HasNextAsync(drops, task, rows, ending.Token, cancellation))
+            while (await MoveNextAsync(drops, task, rows, ending.Token, cancellation))
             {
                 yield return rows.Current;
             }
@@ -136,7 +136,7 @@ internal sealed class ReaderQueries(MilenaClient client, TopicWriters writers, P
     }
 
     /// <returns>False at the end of the rows, and if the query was closed. Cancellation by the client's own request throws.</returns>
-    private static async Task<bool> HasNextAsync(
+    private static async Task<bool> MoveNextAsync(
         QueryDrops drops, Func<TaskContext?> task, IAsyncEnumerator<ResultRow> rows, CancellationToken ending, CancellationToken reader)
     {
         // Register the listener for each row, because an iterator resumes in its caller's execution context.

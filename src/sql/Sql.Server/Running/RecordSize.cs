@@ -8,18 +8,18 @@ namespace Milena.Sql.Server.Running;
 internal static class RecordSize
 {
     /// <summary>Bytes reserved for the headers of the batch and of the record.</summary>
-    private const int Framing = 128;
+    private const int FramingBytes = 128;
 
-    private static readonly int Limit = new ProducerOptions().MaxRequestBytes;
+    private static readonly int MaxRequestBytes = new ProducerOptions().MaxRequestBytes;
 
     /// <param name="what">What the record holds, for the message.</param>
     /// <exception cref="RejectedException">It does not fit.</exception>
     public static void Check(string what, long bytes)
     {
-        if (bytes + Framing > Limit)
+        if (bytes + FramingBytes > MaxRequestBytes)
         {
             throw new RejectedException(
-                StatusCodes.Status413PayloadTooLarge, $"The {what} has {bytes} bytes, too many for a request of {Limit} (max.request.size).");
+                StatusCodes.Status413PayloadTooLarge, $"The {what} has {bytes} bytes, too many for a request of {MaxRequestBytes} (max.request.size).");
         }
     }
 }

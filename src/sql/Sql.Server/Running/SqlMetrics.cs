@@ -29,11 +29,11 @@ public static class SqlMetrics
         void AddInstruments(string direction, string description, Func<StreamThread, Throughput> getThroughput)
         {
             var name = $"ksql.ksql-engine-query-stats.messages-{direction}";
-            meter.CreateObservableCounter($"{name}-total", () => OfQueries(thread => getThroughput(thread).Total), "{record}", $"{description}.");
-            meter.CreateObservableGauge($"{name}-per-sec", () => OfQueries(thread => getThroughput(thread).PerSecond()), "{record}/s", $"{description}, a second.");
+            meter.CreateObservableCounter($"{name}-total", () => MeasureEachQuery(thread => getThroughput(thread).Total), "{record}", $"{description}.");
+            meter.CreateObservableGauge($"{name}-per-sec", () => MeasureEachQuery(thread => getThroughput(thread).GetRatePerSecond()), "{record}/s", $"{description}, a second.");
         }
     }
 
-    private static IEnumerable<Measurement<double>> OfQueries(Func<StreamThread, double> read) =>
+    private static IEnumerable<Measurement<double>> MeasureEachQuery(Func<StreamThread, double> read) =>
         Queries.Select(query => new Measurement<double>(query.Key.Threads.Sum(read), new KeyValuePair<string, object?>("query", query.Value)));
 }

@@ -25,7 +25,7 @@ namespace Milena.Sql.Server.Running;
 internal sealed partial class SqlNode : IAsyncDisposable
 {
     /// <summary>How many recent outcomes are kept by statement number, for the requests that wait for them.</summary>
-    private const int Recent = 1000;
+    private const int MaxRecentOutcomes = 1000;
 
     /// <summary>The settings of a new command topic: no statement is ever deleted.</summary>
     private static readonly Dictionary<string, string> InfiniteRetention =
@@ -34,9 +34,9 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private readonly MilenaClient _client;
     private readonly SqlOptions _options;
     private readonly ILogger _logger;
-    private readonly SharedTopic _topic;
+    private readonly SharedTopic _commandTopic;
     private readonly ClusterHost _host;
-    private readonly ProcessingLog? _log;
+    private readonly ProcessingLog? _processingLog;
     private readonly PullQueryReader _reader;
     private readonly ConnectWorker _connect;
     private readonly QueryView _queries;
@@ -45,20 +45,20 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly ChangeSignal _changes = new();
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly SemaphoreSlim _submitting = new(1, 1);
+    private readonly SemaphoreSlim _submitLock = new(1, 1);
     private readonly ConcurrentDictionary<string, Outcome> _outcomes = [];
-    private readonly ConcurrentDictionary<long, Outcome> _recent = [];
-    private readonly ConcurrentDictionary<Task, bool> _deleting = [];
+    private readonly ConcurrentDictionary<long, Outcome> _recentOutcomes = [];
+    private readonly ConcurrentDictionary<Task, bool> _topicDeletions = [];
 
     /// <summary>The origins of the statements that mirrors have written.</summary>
-    private readonly HashSet<string> _mirrored = [];
+    private readonly HashSet<string> _mirroredOrigins = [];
 
     /// <summary>Keeps statements from being applied while the host starts the queries that exist at startup.</summary>
-    private readonly Lock _carrying = new();
-    private readonly Task _following;
-    private readonly Task _reporting;
-    private readonly Task _sweeping;
-    private long _next;
+    private readonly Lock _applyLock = new();
+    private readonly Task _startupTask;
+    private readonly Task _lagReportLoop;
+    private readonly Task _sweepLoop;
+    private long _nextOffset;
     private volatile bool _hasLostStatements;
 
     /// <param name="schemasOf">Returns the schema registry with a user's rights; null if every user may use all schemas.</param>
@@ -75,18 +75,18 @@ internal sealed partial class SqlNode : IAsyncDisposable
         _client = client;
         _options = options;
         _logger = logs.CreateLogger("Milena.Sql");
-        var following = new FollowOptions<string>(options.CommandTopic, Apply)
+        var following = new FollowOptions<string>(options.CommandTopic, OnCommandRecord)
         {
-            Failed = (error, pause) => Waiting(_logger, Volatile.Read(ref _next), options.CommandTopic, pause, error.Message),
+            Failed = (error, pause) => Waiting(_logger, Volatile.Read(ref _nextOffset), options.CommandTopic, pause, error.Message),
             Truncated = OnTruncated,
             IsOrdered = true,
             Scheduler = ServiceThreads.Scheduler,
         };
-        _topic = new SharedTopic(client, following, partitions: 1, options.InternalReplicas, InfiniteRetention);
-        _log = options.ReadProcessingLog() is { } logging ? new ProcessingLog(client, logging, _logger) : null;
-        _host = new ClusterHost(client, schemas, options, address, _log, _changes.Notify, logs);
-        Engine = new Engine(_host, options.Settings, FunctionsOf(options, _logger), PostgresViews.Instance);
-        Readers = new ReaderQueries(client, _host.Writers, _log, _changes.Notify, logs);
+        _commandTopic = new SharedTopic(client, following, partitions: 1, options.InternalReplicas, InfiniteRetention);
+        _processingLog = options.ReadProcessingLog() is { } logging ? new ProcessingLog(client, logging, _logger) : null;
+        _host = new ClusterHost(client, schemas, options, address, _processingLog, _changes.Notify, logs);
+        Engine = new Engine(_host, options.Settings, LoadFunctions(options, _logger), PostgresViews.Instance);
+        Readers = new ReaderQueries(client, _host.Writers, _processingLog, _changes.Notify, logs);
         _reader = new PullQueryReader(client) { Memory = options.Memory, MaxCacheBytes = options.MaxColumnCacheBytes };
         // Compaction may be turned on and off again between two queries.
         options.ObserveTopicSettings(_reader.Cache.Forget);
@@ -100,19 +100,19 @@ internal sealed partial class SqlNode : IAsyncDisposable
             () => Engine.Queries,
             () => _host.Queries.SelectMany(query => query.Value.Restoring.Select(progress => (query.Key, progress))),
             _logger);
-        _reporting = Lags.Start(_stopping.Token);
+        _lagReportLoop = Lags.Start(_stopping.Token);
         _queries = new QueryView(address, _host, Readers, () => Engine.Catalog, Others, client.Admin, options.FindCoordinatorProblem);
         _topics = new ClusterTopics(client);
-        _sweeping = SupervisedLoop.Restarts((error, _) => NotSwept(_logger, error.Message)).Start(SweepAsync, _stopping.Token);
+        _sweepLoop = SupervisedLoop.Restarts((error, _) => NotSwept(_logger, error.Message)).Start(SweepIdleTablesAsync, _stopping.Token);
         Printer = new TopicPrinter(client, schemas);
         if (options.QueriesFile is { } file)
         {
-            _following = SupervisedLoop.Ends(FailFile).On(ServiceThreads.Scheduler)
+            _startupTask = SupervisedLoop.Ends(OnStatementsFileFailed).On(ServiceThreads.Scheduler)
                 .Start(() => RunFileAsync(file), _stopping.Token);
         }
         else
         {
-            _following = following.Retrying.On(ServiceThreads.Scheduler).Start(OpenAsync, _stopping.Token);
+            _startupTask = following.Retrying.On(ServiceThreads.Scheduler).Start(ReplayCommandTopicAsync, _stopping.Token);
         }
     }
 
@@ -166,8 +166,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
         var catalog = Engine.Catalog;
         var userView = new UserView(_queries, _topics, rights, catalog);
         rights.Check(statement, catalog, Engine.Settings);
-        var response = await new StatementResponses(userView, userView, _connect, SchemasOf(rights))
-            .RespondAsync(statement, rights.SeenOf(catalog), Engine.Settings, session, cancellation);
+        var response = await new StatementResponses(userView, userView, _connect, GetSchemaRegistry(rights))
+            .RespondAsync(statement, rights.FilterVisible(catalog), Engine.Settings, session, cancellation);
         if (statement is not Explain { Explained: Select { Expression: not null } select } || response is not QueryDescriptionEntity explained)
         {
             return response;
@@ -211,7 +211,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     public async Task<RowStream> QueryAsync(
         Select select, IReadOnlyDictionary<string, string> settings, UserPermissions rights, CancellationToken cancellation)
     {
-        QueryOptions.CheckGiven(settings, Engine.Settings);
+        QueryOptions.CheckDenyList(settings, Engine.Settings);
         if (select.Query.Emits is not null)
         {
             return await Readers.StartAsync(select, Engine.Catalog, Engine.Settings.With(settings), rights, cancellation);
@@ -231,9 +231,9 @@ internal sealed partial class SqlNode : IAsyncDisposable
 
     /// <summary>Serves a pull query in another dialect.</summary>
     /// <inheritdoc cref="QueryAsync"/>
-    public PullQueries.PullQueryResult Ask(Select select, IDialect dialect, IReadOnlyDictionary<string, string> settings, ReadAccess access)
+    public PullQueries.PullQueryResult RunPullQuery(Select select, IDialect dialect, IReadOnlyDictionary<string, string> settings, ReadAccess access)
     {
-        QueryOptions.CheckGiven(settings, Engine.Settings);
+        QueryOptions.CheckDenyList(settings, Engine.Settings);
         var response = Engine.Ask(select, _reader, dialect, Engine.Settings.With(settings), access.Require);
         return response with { Rows = access.Guard(response.Rows) };
     }
@@ -298,7 +298,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         // Check the size before a topic is created for the statement.
         RecordSize.Check("statement", Encoding.UTF8.GetByteCount(statement.Text));
         var queriesStopped = Task.CompletedTask;
-        await _submitting.WaitAsync(cancellation);
+        await _submitLock.WaitAsync(cancellation);
         try
         {
             var before = Engine.Catalog;
@@ -306,7 +306,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
             var change = await ServiceThreads.Run(() => PrepareChange(statement, before, settings, rights), cancellation);
             if (change is null)
             {
-                return new Outcome(id, -1, Outcome.Success, Messages.OfNothing(statement, before));
+                return new Outcome(id, -1, Outcome.Success, Messages.DescribeNoChange(statement, before));
             }
 
             change = await AddClusterStateAsync(change, before, cancellation);
@@ -316,7 +316,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
             RecordSize.Check("statement with its plan", Encoding.UTF8.GetByteCount(id) + command.Length + plan.Length);
             ThrowIfStatementsAreLost();
             var endedBefore = _host.Ending;
-            var number = (await _topic.SendAsync(id, command, [new(SavedPlan.Header, plan)], _stopping.Token)).Offset;
+            var number = (await _commandTopic.SendAsync(id, command, [new(SavedPlan.Header, plan)], _stopping.Token)).Offset;
             // Otherwise the outcome would be that of a lost statement with the same offset.
             ThrowIfStatementsAreLost();
             // The statement is written, so the topic must be deleted even if the client stops waiting.
@@ -328,8 +328,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
 
             queriesStopped = Task.WhenAll(_host.Ending.Except(endedBefore));
             await deleting.WaitAsync(cancellation);
-            var outcome = OutcomeOf(number);
-            var warning = Messages.WarningOf(change, before);
+            var outcome = GetOutcome(number);
+            var warning = Messages.FindWarning(change, before);
             return outcome with { Warning = warning is null ? null : rights.Conceal(warning, before) };
         }
         catch (SqlException e) when (statement is DropSource)
@@ -339,7 +339,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         }
         finally
         {
-            _submitting.Release();
+            _submitLock.Release();
             // A query that is still stopping would process what the client writes next. One that is stuck does not undo the statement.
             await queriesStopped.WaitAsync(_options.ResponseTimeout, cancellation)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
@@ -349,10 +349,10 @@ internal sealed partial class SqlNode : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
-        await Task.WhenAll(_following, _reporting, _sweeping);
+        await Task.WhenAll(_startupTask, _lagReportLoop, _sweepLoop);
         _ready.TrySetCanceled();
-        await Task.WhenAll(_deleting.Keys).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await _topic.DisposeAsync();
+        await Task.WhenAll(_topicDeletions.Keys).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _commandTopic.DisposeAsync();
         await _reader.DisposeAsync();
         await _host.DisposeAsync();
         _connect.Dispose();
@@ -394,11 +394,11 @@ internal sealed partial class SqlNode : IAsyncDisposable
     {
         // Check rights only now: statements that were in progress may have changed what the names refer to.
         rights.Check(statement, catalog, Engine.Settings.With(settings));
-        QueryOptions.CheckGiven(settings, Engine.Settings);
+        QueryOptions.CheckDenyList(settings, Engine.Settings);
         QueryOptions.Check(statement, Engine.Settings.With(settings), catalog);
         CopiedQueries.CheckReplacement(statement, catalog);
 
-        var userHost = new UserHost(_host, SchemasOf(rights), rights);
+        var userHost = new UserHost(_host, GetSchemaRegistry(rights), rights);
         var change = Engine.Prepare(statement, Engine.Settings.With(settings), maker: userHost);
         CheckPartitions(statement, change);
         if (change is PauseOrResume { IsPaused: false } resume)
@@ -416,14 +416,14 @@ internal sealed partial class SqlNode : IAsyncDisposable
         {
             var views = new ViewTopics(_client);
             await views.CheckUnusedAsync(query, cancellation);
-            query = await _host.BeginAsync(query, Volatile.Read(ref _next), cancellation);
-            return await views.BeginAsync(query, cancellation);
+            query = await _host.AssignIdAndStartOffsetsAsync(query, Volatile.Read(ref _nextOffset), cancellation);
+            return await views.AssignStartOffsetsAsync(query, cancellation);
         }
 
         if (change is RemoveSource { DeletesTopic: true } drop && catalog.Sources.TryGetValue(drop.Name, out var source))
         {
             // Save the topic's id: by the time of the deletion, the name may belong to another topic.
-            var topicId = await ServiceThreads.Run(() => _host.IdOf(source.Topic), cancellation);
+            var topicId = await ServiceThreads.Run(() => _host.FindTopicId(source.Topic), cancellation);
             if (topicId is not null)
             {
                 return drop with { Topic = (source.Topic, topicId.Value) };
@@ -433,23 +433,23 @@ internal sealed partial class SqlNode : IAsyncDisposable
         return change;
     }
 
-    private ISchemaRegistry SchemasOf(UserPermissions rights) =>
+    private ISchemaRegistry GetSchemaRegistry(UserPermissions rights) =>
         rights.Caller is { } caller && _schemasOf is not null ? _schemasOf(caller) : _host.Schemas;
 
     private Task WhenAppliedAsync(long number, CancellationToken cancellation) =>
-        number < 0 ? Task.CompletedTask : _topic.WaitAsync(partition: 0, number, cancellation);
+        number < 0 ? Task.CompletedTask : _commandTopic.WaitAsync(partition: 0, number, cancellation);
 
     /// <summary>
     /// Looks the outcome up by number, not by command id: another node may have written a statement with the same id right after it.
     /// </summary>
-    private Outcome OutcomeOf(long number) => _recent[number];
+    private Outcome GetOutcome(long number) => _recentOutcomes[number];
 
     /// <summary>Deletes the topic of a stream or table once it is dropped, however long that takes.</summary>
-    private async Task DeleteTopicAsync(long number, string topic, Guid id)
+    private async Task DeleteTopicAfterDropAsync(long number, string topic, Guid id)
     {
         await WhenAppliedAsync(number, _stopping.Token);
         // Another statement may have created a stream on the topic since the DROP was checked.
-        if (OutcomeOf(number).Status == Outcome.Success && !Engine.Sources.Any(source => source.Topic == topic))
+        if (GetOutcome(number).Status == Outcome.Success && !Engine.Sources.Any(source => source.Topic == topic))
         {
             await ServiceThreads.Run(() => _host.DeleteTopic(topic, id), _stopping.Token);
         }
@@ -464,30 +464,30 @@ internal sealed partial class SqlNode : IAsyncDisposable
             return Task.CompletedTask;
         }
 
-        var deletion = DeleteTopicAsync(number, source.Topic, drop.Topic?.Id ?? Guid.Empty);
-        _deleting[deletion] = true;
-        deletion.ContinueWith(ended => _deleting.TryRemove(ended, out _), TaskScheduler.Default);
+        var deletion = DeleteTopicAfterDropAsync(number, source.Topic, drop.Topic?.Id ?? Guid.Empty);
+        _topicDeletions[deletion] = true;
+        deletion.ContinueWith(ended => _topicDeletions.TryRemove(ended, out _), TaskScheduler.Default);
         return deletion;
     }
 
-    private async Task OpenAsync()
+    private async Task ReplayCommandTopicAsync()
     {
-        await _topic.OpenAsync(_stopping.Token);
-        if (_log is not null)
+        await _commandTopic.OpenAsync(_stopping.Token);
+        if (_processingLog is not null)
         {
-            await _log.CreateTopicAsync(_stopping.Token);
+            await _processingLog.CreateTopicAsync(_stopping.Token);
         }
 
-        lock (_carrying)
+        lock (_applyLock)
         {
-            _host.CaughtUp(Engine.Sources.Select(source => source.Topic));
+            _host.OnCaughtUp(Engine.Sources.Select(source => source.Topic));
         }
 
         await CreateLogStreamAsync();
         _ready.SetResult();
     }
 
-    private async Task SweepAsync()
+    private async Task SweepIdleTablesAsync()
     {
         while (true)
         {
@@ -497,7 +497,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
 
     private async Task CreateLogStreamAsync()
     {
-        if (_log?.Statement is not { } statement)
+        if (_processingLog?.Statement is not { } statement)
         {
             return;
         }
@@ -508,7 +508,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         }
         catch (Exception e) when (e is SqlException or ClientException && !FailureClassifier.IsTransient(e))
         {
-            _log.NotCreated(e);
+            _processingLog.LogSetupFailure(e);
         }
     }
 
@@ -516,27 +516,27 @@ internal sealed partial class SqlNode : IAsyncDisposable
     /// Applies the next statement. After an error that is local to this node, it is retried and all later ones wait, because the other nodes
     /// have applied it.
     /// </summary>
-    private void Apply(ConsumedRecord<string, byte[]> record)
+    private void OnCommandRecord(ConsumedRecord<string, byte[]> record)
     {
         ThrowIfStatementsAreLost();
-        lock (_carrying)
+        lock (_applyLock)
         {
             // A mirror writes a statement twice if its work moves to another node at that moment.
             var origin = CommandRecord.OriginOf(record);
-            var isDuplicate = origin is not null && _mirrored.Contains(origin);
+            var isDuplicate = origin is not null && _mirroredOrigins.Contains(origin);
             if (!isDuplicate)
             {
                 var outcome = ApplyRecord(record);
-                _recent[record.Offset] = outcome;
+                _recentOutcomes[record.Offset] = outcome;
                 _outcomes[outcome.CommandId] = outcome;
                 if (origin is not null)
                 {
-                    _mirrored.Add(origin);
+                    _mirroredOrigins.Add(origin);
                 }
             }
 
-            _recent.TryRemove(record.Offset - Recent, out _);
-            Volatile.Write(ref _next, record.Offset + 1);
+            _recentOutcomes.TryRemove(record.Offset - MaxRecentOutcomes, out _);
+            Volatile.Write(ref _nextOffset, record.Offset + 1);
         }
 
         _changes.Notify();
@@ -563,25 +563,25 @@ internal sealed partial class SqlNode : IAsyncDisposable
 
     private async Task RunFileAsync(string file)
     {
-        if (_log is not null)
+        if (_processingLog is not null)
         {
-            await _log.CreateTopicAsync(_stopping.Token);
+            await _processingLog.CreateTopicAsync(_stopping.Token);
         }
 
-        _host.CaughtUp([]);
+        _host.OnCaughtUp([]);
         await new StatementsFile(file, Engine, _host, new ViewTopics(_client), _logger).RunAsync(_stopping.Token);
         _ready.SetResult();
     }
 
     /// <summary>Logs why the statements file failed, and fails requests with the same error.</summary>
-    private void FailFile(Exception error)
+    private void OnStatementsFileFailed(Exception error)
     {
         FileFails(_logger, error.Message);
         _ready.TrySetException(error is SqlException ? error : new SqlException(error.Message, error));
     }
 
     /// <summary>The built-in functions, and the user-defined functions in the extension folder.</summary>
-    public static FunctionCatalog FunctionsOf(SqlOptions options, ILogger log)
+    public static FunctionCatalog LoadFunctions(SqlOptions options, ILogger log)
     {
         if (!options.HasExtensions)
         {
@@ -616,7 +616,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
             var (_, statement, change) = CommandRecord.Read(record, Engine);
             if (change is null)
             {
-                return new Outcome(id, record.Offset, Outcome.Success, Messages.OfNothing(statement, before));
+                return new Outcome(id, record.Offset, Outcome.Success, Messages.DescribeNoChange(statement, before));
             }
 
             var usedTopic = change switch
@@ -627,20 +627,20 @@ internal sealed partial class SqlNode : IAsyncDisposable
             };
             if (usedTopic is not null)
             {
-                _host.CheckAgainAt(usedTopic);
+                _host.RefreshTopicMetadata(usedTopic);
             }
 
             var query = Engine.Apply(change, record.Offset, statement.Text);
             if (change is RemoveSource { Topic: var (topic, topicId) })
             {
-                _host.Dropped(topic, topicId);
+                _host.OnTopicDropped(topic, topicId);
             }
             else if (usedTopic is not null)
             {
                 _host.CancelDeletion(usedTopic);
             }
 
-            return new Outcome(id, record.Offset, Outcome.Success, Messages.Of(change, before, query), query?.Id);
+            return new Outcome(id, record.Offset, Outcome.Success, Messages.DescribeChange(change, before, query), query?.Id);
         }
         catch (Exception e) when (FailsOnEveryNode(e) || !ReferenceEquals(before, Engine.Catalog))
         {

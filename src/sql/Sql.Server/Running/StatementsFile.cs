@@ -23,7 +23,7 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
     /// <exception cref="IOException">The file cannot be read.</exception>
     public async Task RunAsync(CancellationToken cancellation)
     {
-        var file = await ReadAsync(cancellation);
+        var file = await ReadFileAsync(cancellation);
         var number = 0;
         var end = 0;
         foreach (var text in StatementTexts.Split(file))
@@ -35,7 +35,7 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
             {
                 foreach (var statement in engine.Parse(StatementTexts.Substitute(text[leadingCommentLength..], _variables)))
                 {
-                    await ExecuteAsync(statement, number, cancellation);
+                    await ExecuteStatementAsync(statement, number, cancellation);
                 }
             }
             catch (SqlException e)
@@ -47,7 +47,7 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
         }
     }
 
-    private async Task<string> ReadAsync(CancellationToken cancellation)
+    private async Task<string> ReadFileAsync(CancellationToken cancellation)
     {
         try
         {
@@ -59,7 +59,7 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
         }
     }
 
-    private async Task ExecuteAsync(Statement statement, int number, CancellationToken cancellation)
+    private async Task ExecuteStatementAsync(Statement statement, int number, CancellationToken cancellation)
     {
         switch (statement)
         {
@@ -98,7 +98,7 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
                 var change = engine.Prepare(statement, settings);
                 if (change is AddQuery query)
                 {
-                    change = await BeginAsync(query, number, cancellation);
+                    change = await AssignIdAndStartOffsetsAsync(query, number, cancellation);
                 }
 
                 if (change is not null)
@@ -116,11 +116,11 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
         }
     }
 
-    private async Task<AddQuery> BeginAsync(AddQuery query, int number, CancellationToken cancellation)
+    private async Task<AddQuery> AssignIdAndStartOffsetsAsync(AddQuery query, int number, CancellationToken cancellation)
     {
         if (query.View is not { } view)
         {
-            return await host.BeginAsync(query, number, cancellation);
+            return await host.AssignIdAndStartOffsetsAsync(query, number, cancellation);
         }
 
         // No plan is saved here. A view whose plan has changed gets another group, and so cannot go on with state that has another meaning.
@@ -128,8 +128,8 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
         var plan = $"{view.Version} {view.Grace} {view.Query.TimeZone} {sources} {view.Query.Text}";
         var hash = Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(plan)), 0, 4);
         query = query with { Id = $"{query.IdAt(number)}_{hash}" };
-        query = await host.BeginAsync(query, number, cancellation);
-        return await views.BeginAsync(query, cancellation);
+        query = await host.AssignIdAndStartOffsetsAsync(query, number, cancellation);
+        return await views.AssignStartOffsetsAsync(query, cancellation);
     }
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "{File}: {Notice}")]

@@ -11,7 +11,7 @@ internal static class TopicStatistics
     public static IReadOnlyDictionary<string, IReadOnlyList<HostStatistic>> Of(
         IEnumerable<PersistentQuery> queries, string node)
     {
-        var counters = queries.SelectMany(query => CountsOf(query.Traffic)).Where(entry => entry.Count.Total > 0);
+        var counters = queries.SelectMany(query => ListCounters(query.Traffic)).Where(entry => entry.Count.Total > 0);
         var statistics = new Dictionary<string, IReadOnlyList<HostStatistic>>();
         foreach (var topic in counters.GroupBy(entry => entry.Topic))
         {
@@ -26,11 +26,11 @@ internal static class TopicStatistics
     private static HostStatistic SumCounters(string name, IEnumerable<Throughput> counters, string node)
     {
         var isRate = name.EndsWith("-per-sec", StringComparison.Ordinal);
-        var sum = counters.Sum(counter => isRate ? counter.PerSecond() : counter.Total);
+        var sum = counters.Sum(counter => isRate ? counter.GetRatePerSecond() : counter.Total);
         return new HostStatistic(name, node, sum, counters.Max(counter => counter.LastBatchMs));
     }
 
-    private static IEnumerable<(string Topic, string Name, Throughput Count)> CountsOf(TopicTraffic traffic)
+    private static IEnumerable<(string Topic, string Name, Throughput Count)> ListCounters(TopicTraffic traffic)
     {
         yield return (traffic.Sink, "total-messages", traffic.Written);
         yield return (traffic.Sink, "messages-per-sec", traffic.Written);

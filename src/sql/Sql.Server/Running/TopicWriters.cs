@@ -51,18 +51,18 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
     {
         var streams = plan.Sources.Where(source => !source.IsTable).ToList();
         var topics = new Dictionary<string, bool>();
-        foreach (var topic in TimedTopic.Of(plan.Topology, streams.Select(source => source.Topic)).Where(topic => topic.Sink is null))
+        foreach (var topic in TimedTopic.FindAll(plan.Topology, streams.Select(source => source.Topic)).Where(topic => topic.Sink is null))
         {
             // The queries of a loop would wait for each other for ever.
-            if (!IsFedBy(topic.Name, plan.Sink.Topic, []) && await IsMixedAsync(topic.Name, [], cancellation))
+            if (!IsFedBy(topic.Name, plan.Sink.Topic, []) && await HasInterleavedWritersAsync(topic.Name, [], cancellation))
             {
                 // A query gives its results the time of their TIMESTAMP column as timestamp.
                 var column = streams.First(source => source.Topic == topic.Name).TimeColumn;
-                topics[topic.Name] = column is null || Of(topic.Name).TrueForAll(writer => writer.TimeColumn == column);
+                topics[topic.Name] = column is null || ListWriters(topic.Name).TrueForAll(writer => writer.TimeColumn == column);
             }
         }
 
-        return new Upstream(topics, RunningOf);
+        return new Upstream(topics, FindRunningWriters);
     }
 
     /// <summary>Completes when a new or ended writer has changed the topics that a query waits for.</summary>
@@ -82,12 +82,12 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
         }
     }
 
-    private List<Writer> Of(string topic) => [.. _writers.Where(entry => entry.Key.Topic == topic).Select(entry => entry.Value)];
+    private List<Writer> ListWriters(string topic) => [.. _writers.Where(entry => entry.Key.Topic == topic).Select(entry => entry.Value)];
 
     /// <returns>Null if no query has written the topic.</returns>
-    private List<UpstreamWriter>? RunningOf(string topic)
+    private List<UpstreamWriter>? FindRunningWriters(string topic)
     {
-        var writers = Of(topic);
+        var writers = ListWriters(topic);
         if (writers.Count == 0)
         {
             return null;
@@ -108,19 +108,19 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
             return false;
         }
 
-        var sources = Of(topic).Where(writer => writer.Running is not null).SelectMany(writer => writer.Sources);
+        var sources = ListWriters(topic).Where(writer => writer.Running is not null).SelectMany(writer => writer.Sources);
         return sources.Any(source => IsFedBy(source, upstreamTopic, visited));
     }
 
     /// <param name="visited">The topics that were looked at, since INSERT INTO may close a loop.</param>
-    private async Task<bool> IsMixedAsync(string topic, HashSet<string> visited, CancellationToken cancellation)
+    private async Task<bool> HasInterleavedWritersAsync(string topic, HashSet<string> visited, CancellationToken cancellation)
     {
         if (!visited.Add(topic))
         {
             return false;
         }
 
-        var writers = Of(topic);
+        var writers = ListWriters(topic);
         if (writers is not [var writer])
         {
             return writers.Count > 1;
@@ -136,7 +136,7 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
         {
             // A topic that is gone may have had several partitions.
             var hasOnePartition = found.Values.TryGetValue(source, out var description) && description.Partitions.Count <= 1;
-            if (!hasOnePartition || await IsMixedAsync(source, visited, cancellation))
+            if (!hasOnePartition || await HasInterleavedWritersAsync(source, visited, cancellation))
             {
                 return true;
             }

@@ -22,17 +22,17 @@ internal sealed class UserHost(IStreamHost host, ISchemaRegistry schemas, UserPe
         host.CreateTopic(topic, partitions, replicas, settings);
     }
 
-    public void DeleteTopic(string topic) => throw Rejection();
+    public void DeleteTopic(string topic) => throw CreatePrepareOnlyError();
 
-    public void Start(Plan plan) => throw Rejection();
+    public void Start(Plan plan) => throw CreatePrepareOnlyError();
 
-    public void Stop(string query) => throw Rejection();
+    public void Stop(string query) => throw CreatePrepareOnlyError();
 
-    public void Pause(string query) => throw Rejection();
+    public void Pause(string query) => throw CreatePrepareOnlyError();
 
-    public void Resume(Plan plan) => throw Rejection();
+    public void Resume(Plan plan) => throw CreatePrepareOnlyError();
 
-    public void Write(string topic, byte[]? key, byte[]? value, long timestampMs) => throw Rejection();
+    public void Write(string topic, byte[]? key, byte[]? value, long timestampMs) => throw CreatePrepareOnlyError();
 
-    private static InvalidOperationException Rejection() => new("A statement that is prepared runs nothing yet.");
+    private static InvalidOperationException CreatePrepareOnlyError() => new("A statement that is prepared runs nothing yet.");
 }

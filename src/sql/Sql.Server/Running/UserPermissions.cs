@@ -41,11 +41,11 @@ internal sealed class UserPermissions(HttpCaller? caller)
                 break;
             case CreateAs create:
                 CheckReads(create.Query, catalog);
-                Require(Operation.Write, QueryCreation.TopicOf(create, settings));
+                Require(Operation.Write, QueryCreation.GetSinkTopic(create, settings));
                 break;
             case CreateView create:
                 // Its sources are checked while it is planned.
-                Require(Operation.Write, new ViewProperties(create).TopicOf(settings));
+                Require(Operation.Write, new ViewProperties(create).GetSinkTopic(settings));
                 break;
             case RefreshView refresh:
                 if (catalog.Sources.GetValueOrDefault(refresh.Name) is { } view)
@@ -62,16 +62,16 @@ internal sealed class UserPermissions(HttpCaller? caller)
 
                 if (create.OrReplace)
                 {
-                    CheckChange(catalog.Sources.GetValueOrDefault(create.Name));
+                    CheckMayChange(catalog.Sources.GetValueOrDefault(create.Name));
                 }
 
                 break;
             case AlterSource alter:
-                CheckChange(catalog.Sources.GetValueOrDefault(alter.Name));
+                CheckMayChange(catalog.Sources.GetValueOrDefault(alter.Name));
                 break;
             case DropSource drop:
                 var dropped = catalog.Sources.GetValueOrDefault(drop.Name);
-                CheckChange(dropped);
+                CheckMayChange(dropped);
                 if (drop.DeletesTopic && dropped is not null)
                 {
                     Require(Operation.Delete, dropped);
@@ -79,13 +79,13 @@ internal sealed class UserPermissions(HttpCaller? caller)
 
                 break;
             case TerminateQuery { Id: { } id }:
-                CheckChange(SinkOf(id, catalog), id);
+                CheckMayChange(FindSink(id, catalog), id);
                 break;
             case PauseQuery { Id: { } id }:
-                CheckChange(SinkOf(id, catalog), id);
+                CheckMayChange(FindSink(id, catalog), id);
                 break;
             case ResumeQuery { Id: { } id }:
-                CheckChange(SinkOf(id, catalog), id);
+                CheckMayChange(FindSink(id, catalog), id);
                 break;
             case ReadOnlyStatement:
                 RequireCluster(Operation.Describe);
@@ -115,7 +115,7 @@ internal sealed class UserPermissions(HttpCaller? caller)
     /// <summary>Checks the right to end a push query. Only its own user and operators have it.</summary>
     /// <param name="user">The user that started the query.</param>
     /// <exception cref="RejectedException">The query belongs to another user, and the caller is not an operator.</exception>
-    public void CheckEnd(Principal? user)
+    public void CheckMayCloseQuery(Principal? user)
     {
         if (caller is not null && !Principal.ByName.Equals(caller.Principal, user))
         {
@@ -127,9 +127,9 @@ internal sealed class UserPermissions(HttpCaller? caller)
     /// <exception cref="RejectedException">The user is denied this operation, or Describe, on the topic.</exception>
     public void Require(Operation operation, string topic)
     {
-        if (FindDenied(operation, topic) is { } denied)
+        if (FindDeniedOperation(operation, topic) is { } denied)
         {
-            throw Denied(denied, topic);
+            throw CreateDeniedError(denied, topic);
         }
     }
 
@@ -138,14 +138,14 @@ internal sealed class UserPermissions(HttpCaller? caller)
     /// <exception cref="RejectedException">The user is denied this operation, or Describe, on the topic.</exception>
     public void Require(Operation operation, Source source, string? shownAs = null)
     {
-        if (FindDenied(operation, source.Topic) is not { } denied)
+        if (FindDeniedOperation(operation, source.Topic) is not { } denied)
         {
             return;
         }
 
         if (MaySee(source.Topic))
         {
-            throw Denied(denied, source.Topic);
+            throw CreateDeniedError(denied, source.Topic);
         }
 
         throw new RejectedException(
@@ -178,7 +178,7 @@ internal sealed class UserPermissions(HttpCaller? caller)
         var resource = mayCreateAnyTopic ? Resource.Cluster : Resource.Topic(topic);
         if (!caller.May(Operation.Create, resource))
         {
-            throw Denied(Operation.Create, topic);
+            throw CreateDeniedError(Operation.Create, topic);
         }
     }
 
@@ -199,7 +199,7 @@ internal sealed class UserPermissions(HttpCaller? caller)
     public bool MaySee(Plan query) => query.Sink.Topic.Length > 0 ? MaySee(query.Sink.Topic) : MaySeeSources(query);
 
     /// <summary>The streams, tables and queries that the user may know of. A statement that reads any other source is left empty.</summary>
-    public Catalog SeenOf(Catalog catalog)
+    public Catalog FilterVisible(Catalog catalog)
     {
         if (caller is null)
         {
@@ -212,7 +212,7 @@ internal sealed class UserPermissions(HttpCaller? caller)
             sources.Add(source.Name, MaySeeOrigin(source, catalog) ? source : WithoutText(source));
         }
 
-        return catalog with { Sources = sources, Queries = [.. catalog.Queries.Where(MaySee).Select(SeenOf)] };
+        return catalog with { Sources = sources, Queries = [.. catalog.Queries.Where(MaySee).Select(HideInvisibleSources)] };
     }
 
     public bool MaySeeSources(Plan query) => query.Sources.All(source => MaySee(source.Topic));
@@ -239,7 +239,7 @@ internal sealed class UserPermissions(HttpCaller? caller)
 
     private static Source WithoutText(Source source) => source with { Text = "", View = source.View is { } view ? view with { Text = "" } : null };
 
-    private Plan SeenOf(Plan query)
+    private Plan HideInvisibleSources(Plan query)
     {
         if (MaySeeSources(query))
         {
@@ -256,7 +256,7 @@ internal sealed class UserPermissions(HttpCaller? caller)
     }
 
     /// <summary>Kafka's clients need Describe too. Only a rule that denies it makes a difference here.</summary>
-    private Operation? FindDenied(Operation operation, string topic)
+    private Operation? FindDeniedOperation(Operation operation, string topic)
     {
         if (caller is null)
         {
@@ -271,9 +271,9 @@ internal sealed class UserPermissions(HttpCaller? caller)
         return caller.May(Operation.Describe, Resource.Topic(topic)) ? null : Operation.Describe;
     }
 
-    private static Source? SinkOf(string query, Catalog catalog) => catalog.Queries.FirstOrDefault(plan => plan.Id == query)?.Sink;
+    private static Source? FindSink(string query, Catalog catalog) => catalog.Queries.FirstOrDefault(plan => plan.Id == query)?.Sink;
 
-    private static RejectedException Denied(Operation operation, string topic) =>
+    private static RejectedException CreateDeniedError(Operation operation, string topic) =>
         new(HttpAccess.Forbidden, $"Authorization denied to {operation} on topic(s): [{topic}]");
 
     /// <summary>
@@ -281,7 +281,7 @@ internal sealed class UserPermissions(HttpCaller? caller)
     /// can stop what harms it.
     /// </summary>
     /// <param name="source">Null if the source does not exist; the statement's own checks report that.</param>
-    private void CheckChange(Source? source, string? shownAs = null)
+    private void CheckMayChange(Source? source, string? shownAs = null)
     {
         if (source is null)
         {

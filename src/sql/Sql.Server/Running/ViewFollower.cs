@@ -13,8 +13,8 @@ namespace Milena.Sql.Server.Running;
 /// <param name="reserve">Counts the bytes of the rows that are kept.</param>
 internal sealed class ViewFollower(MilenaClient client, Source view, ConsumerOptions options, Action<long> reserve)
 {
-    private readonly RowFormat _keys = view.CreateKeyFormat();
-    private readonly RowFormat _values = view.CreateValueFormat();
+    private readonly RowFormat _keyFormat = view.CreateKeyFormat();
+    private readonly RowFormat _valueFormat = view.CreateValueFormat();
 
     /// <summary>
     /// The current rows, collected until the end of the topic is reached. A view without key columns keeps them
@@ -33,19 +33,19 @@ internal sealed class ViewFollower(MilenaClient client, Source view, ConsumerOpt
         {
             foreach (var record in await consumer.PollAsync(cancellation))
             {
-                Replace(record.Key ?? [], record.Value);
+                ReplaceRow(record.Key ?? [], record.Value);
             }
         }
 
         var hasKeys = view.Keys.Count > 0;
         foreach (var (key, value) in _rows)
         {
-            yield return RowOf((byte[])key.Values[0]!, value, copies: 1);
+            yield return DecodeRow((byte[])key.Values[0]!, value, copies: 1);
         }
 
         if (hasKeys)
         {
-            reserve(-_rows.Sum(row => SizeOf((byte[])row.Key.Values[0]!, row.Value)));
+            reserve(-_rows.Sum(row => EstimateSize((byte[])row.Key.Values[0]!, row.Value)));
             _rows.Clear();
             _rows.TrimExcess();
         }
@@ -57,33 +57,33 @@ internal sealed class ViewFollower(MilenaClient client, Source view, ConsumerOpt
                 var key = record.Key ?? [];
                 if (hasKeys)
                 {
-                    yield return RowOf(key, record.Value, copies: 1);
+                    yield return DecodeRow(key, record.Value, copies: 1);
                     continue;
                 }
 
                 // Without key columns, a change retracts the old row and adds the new one.
-                var oldValue = Replace(key, record.Value);
+                var oldValue = ReplaceRow(key, record.Value);
                 if (oldValue is not null)
                 {
-                    yield return RowOf([], oldValue, copies: -1);
+                    yield return DecodeRow([], oldValue, copies: -1);
                 }
 
                 if (record.Value is not null)
                 {
-                    yield return RowOf(key, record.Value, copies: 1);
+                    yield return DecodeRow(key, record.Value, copies: 1);
                 }
             }
         }
     }
 
-    private static long SizeOf(byte[] key, byte[]? value) => value is null ? 0 : (3L * Sizes.Entry) + key.Length + value.Length;
+    private static long EstimateSize(byte[] key, byte[]? value) => value is null ? 0 : (3L * Sizes.Entry) + key.Length + value.Length;
 
     /// <returns>The value that the key had.</returns>
-    private byte[]? Replace(byte[] key, byte[]? value)
+    private byte[]? ReplaceRow(byte[] key, byte[]? value)
     {
         var id = new SqlKey([key]);
         _rows.Remove(id, out var old);
-        reserve(SizeOf(key, value) - SizeOf(key, old));
+        reserve(EstimateSize(key, value) - EstimateSize(key, old));
         if (value is not null)
         {
             _rows[id] = value;
@@ -92,12 +92,12 @@ internal sealed class ViewFollower(MilenaClient client, Source view, ConsumerOpt
         return old;
     }
 
-    private ResultRow RowOf(byte[] key, byte[]? value, long copies)
+    private ResultRow DecodeRow(byte[] key, byte[]? value, long copies)
     {
         try
         {
-            var values = value is null ? new object?[view.Values.Count] : _values.Read(value);
-            object?[] columns = view.Keys.Count > 0 ? [.. _keys.Read(key), .. values] : [.. values, copies];
+            var values = value is null ? new object?[view.Values.Count] : _valueFormat.Read(value);
+            object?[] columns = view.Keys.Count > 0 ? [.. _keyFormat.Read(key), .. values] : [.. values, copies];
             return new ResultRow(columns, IsGone: value is null);
         }
         catch (Exception e) when (e is FormatException or JsonException)

@@ -11,32 +11,32 @@ internal sealed class ViewRefresh(MilenaClient client, Engine engine, ClusterHos
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly ViewTopics _topics = new(client);
-    private readonly HashSet<string> _done = [];
+    private readonly HashSet<string> _visitedViews = [];
 
     /// <summary>Waits for the views that it reads first.</summary>
     /// <exception cref="SqlException">There is no such view, or one of the queries does not run.</exception>
-    public Task WaitAsync(string name, CancellationToken cancellation) => WaitAsync(Running(name, name), name, cancellation);
+    public Task WaitAsync(string name, CancellationToken cancellation) => WaitAsync(GetRunningQuery(name, name), name, cancellation);
 
     private async Task WaitAsync(Plan plan, string requestedView, CancellationToken cancellation)
     {
         foreach (var source in plan.Sources.Where(source => source.IsMaintained))
         {
-            if (_done.Add(source.Name))
+            if (_visitedViews.Add(source.Name))
             {
-                await WaitAsync(Running(source.Name, requestedView), requestedView, cancellation);
+                await WaitAsync(GetRunningQuery(source.Name, requestedView), requestedView, cancellation);
             }
         }
 
         var group = host.GroupOf(plan);
         var sourceTopics = plan.Sources.Select(source => source.Topic).Distinct();
-        var sourceRanges = await _topics.RangesOfAsync(sourceTopics, isStable: true, cancellation);
+        var sourceRanges = await _topics.FetchOffsetRangesAsync(sourceTopics, isStable: true, cancellation);
         await WaitUntilProcessedAsync(plan, sourceRanges, requestedView, cancellation);
 
         // Each round moves the results through at least one more repartition topic.
         var internalTopics = plan.Topology.InternalTopics.Keys.Select(topic => $"{group}-{topic}").ToList();
         for (var round = 0; round < internalTopics.Count && plan.Sources.Count > 0; round++)
         {
-            var ranges = await _topics.RangesOfAsync(internalTopics, isStable: false, cancellation);
+            var ranges = await _topics.FetchOffsetRangesAsync(internalTopics, isStable: false, cancellation);
             await WaitUntilProcessedAsync(plan, ranges, requestedView, cancellation);
         }
 
@@ -69,7 +69,7 @@ internal sealed class ViewRefresh(MilenaClient client, Engine engine, ClusterHos
                 return;
             }
 
-            if (Running(plan.Sink.Name, requestedView).Id != plan.Id)
+            if (GetRunningQuery(plan.Sink.Name, requestedView).Id != plan.Id)
             {
                 throw new SqlException($"{requestedView} was dropped meanwhile.");
             }
@@ -81,10 +81,10 @@ internal sealed class ViewRefresh(MilenaClient client, Engine engine, ClusterHos
     /// <summary>Waits until the last stable offsets of a topic have reached its current end offsets.</summary>
     private async Task WaitForOpenTransactionsAsync(string topic, CancellationToken cancellation)
     {
-        var written = await _topics.RangesOfAsync([topic], isStable: false, cancellation);
+        var written = await _topics.FetchOffsetRangesAsync([topic], isStable: false, cancellation);
         while (true)
         {
-            var stable = await _topics.RangesOfAsync([topic], isStable: true, cancellation);
+            var stable = await _topics.FetchOffsetRangesAsync([topic], isStable: true, cancellation);
             if (stable.All(range => range.Value.End >= written.GetValueOrDefault(range.Key).End))
             {
                 return;
@@ -95,7 +95,7 @@ internal sealed class ViewRefresh(MilenaClient client, Engine engine, ClusterHos
     }
 
     /// <param name="requestedView">The view that the user has named, and may know of.</param>
-    private Plan Running(string name, string requestedView)
+    private Plan GetRunningQuery(string name, string requestedView)
     {
         if (name != requestedView && !engine.Queries.Any(query => query.Sink.Name == name))
         {

@@ -24,7 +24,7 @@ internal sealed class ViewTopics(MilenaClient client)
         var topic = query.Sink.Topic;
         if (await HasRecordsAsync(topic, cancellation))
         {
-            throw ViewCreation.TopicHasRecords(query.Sink);
+            throw ViewCreation.CreateTopicNotEmptyError(query.Sink);
         }
 
         var found = await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation);
@@ -42,7 +42,7 @@ internal sealed class ViewTopics(MilenaClient client)
     /// <summary>
     /// Gives a new view start offsets in all its topics. It commits them even before the first record, so a view that has run always has offsets.
     /// </summary>
-    public async Task<AddQuery> BeginAsync(AddQuery query, CancellationToken cancellation)
+    public async Task<AddQuery> AssignStartOffsetsAsync(AddQuery query, CancellationToken cancellation)
     {
         if (query.View is null)
         {
@@ -59,7 +59,7 @@ internal sealed class ViewTopics(MilenaClient client)
             begins[topic] = new TopicStart([.. starts.OrderBy(start => start.Key).Select(start => start.Value.Offset ?? 0)], description.Id);
         }
 
-        var sinkTopicId = await FindIdAsync(query.Sink.Topic, cancellation);
+        var sinkTopicId = await FindTopicIdAsync(query.Sink.Topic, cancellation);
         return query with { Begins = begins, View = query.View with { TopicId = sinkTopicId } };
     }
 
@@ -67,7 +67,7 @@ internal sealed class ViewTopics(MilenaClient client)
     /// <exception cref="SqlException">A part of the view is lost.</exception>
     public async Task CheckIntactAsync(Plan plan, string group, CancellationToken cancellation)
     {
-        if (plan.View is not null && await FindLossAsync(plan, group, cancellation) is { } loss)
+        if (plan.View is not null && await FindDataLossAsync(plan, group, cancellation) is { } loss)
         {
             throw new SqlException($"{plan.Sink.Name} cannot be kept current: {loss}. Drop it with its topic, and create it again.");
         }
@@ -99,7 +99,7 @@ internal sealed class ViewTopics(MilenaClient client)
 
     /// <summary>For each partition, the range from its start to its end.</summary>
     /// <param name="isStable">Whether it ends before open transactions.</param>
-    public async Task<Dictionary<TopicPartition, (long From, long End)>> RangesOfAsync(
+    public async Task<Dictionary<TopicPartition, (long From, long End)>> FetchOffsetRangesAsync(
         IEnumerable<string> topics, bool isStable, CancellationToken cancellation)
     {
         var found = await client.Admin.DescribeTopicsAsync([.. topics], cancellation: cancellation);
@@ -113,11 +113,11 @@ internal sealed class ViewTopics(MilenaClient client)
     }
 
     private async Task<bool> HasRecordsAsync(string topic, CancellationToken cancellation) =>
-        await HasRecordsAsync(await RangesOfAsync([topic], isStable: true, cancellation), cancellation);
+        await HasRecordsAsync(await FetchOffsetRangesAsync([topic], isStable: true, cancellation), cancellation);
 
     /// <summary>Asks several times, because not every broker knows a new topic at once.</summary>
     /// <returns>Null if the topic does not exist.</returns>
-    private async Task<Guid?> FindIdAsync(string topic, CancellationToken cancellation)
+    private async Task<Guid?> FindTopicIdAsync(string topic, CancellationToken cancellation)
     {
         for (var lookups = 0; lookups < MaxLookups; lookups++)
         {
@@ -134,10 +134,10 @@ internal sealed class ViewTopics(MilenaClient client)
         return null;
     }
 
-    private async Task<string?> FindLossAsync(Plan plan, string group, CancellationToken cancellation)
+    private async Task<string?> FindDataLossAsync(Plan plan, string group, CancellationToken cancellation)
     {
         // A backup and a mirror copy rows, state and offsets at different moments.
-        var sinkId = await FindIdAsync(plan.Sink.Topic, cancellation);
+        var sinkId = await FindTopicIdAsync(plan.Sink.Topic, cancellation);
         var isSinkReplaced = plan.View!.TopicId is { } savedSinkId && savedSinkId != sinkId;
         if (sinkId is null || isSinkReplaced)
         {

@@ -22,7 +22,7 @@ internal static class Arithmetic
                     + "Convert an operand with CAST.");
         }
 
-        var type = ResultOf(sign, left.Type, right.Type);
+        var type = InferResultType(sign, left.Type, right.Type);
         var first = ConvertOperand(left, type);
         var second = ConvertOperand(right, type);
         Func<object, object, object?> calculate = type switch
@@ -58,7 +58,7 @@ internal static class Arithmetic
                 return null;
             }
 
-            guard.KeepBytes(Sizes.Of(first) + Sizes.Of(second));
+            guard.ReserveResultBytes(Sizes.Of(first) + Sizes.Of(second));
             return first + second;
         });
     }
@@ -74,7 +74,7 @@ internal static class Arithmetic
         return operand.Type is DecimalType ? operand : operand.As(Casts.AsDecimal(operand.Type!));
     }
 
-    private static SqlType ResultOf(string sign, SqlType left, SqlType right)
+    private static SqlType InferResultType(string sign, SqlType left, SqlType right)
     {
         if (left == SqlType.Double || right == SqlType.Double)
         {

@@ -5,7 +5,7 @@ namespace Milena.Sql.Analysis;
 internal static class Comparisons
 {
     /// <summary>Columns that hold times in milliseconds. A string that is compared with one of them is parsed as a time.</summary>
-    private static readonly string[] Times = ["ROWTIME", "WINDOWSTART", "WINDOWEND"];
+    private static readonly string[] TimeColumns = ["ROWTIME", "WINDOWSTART", "WINDOWEND"];
 
     /// <exception cref="SqlException">The types cannot be compared.</exception>
     public static Compiled Compile(string sign, Compiled left, Compiled right)
@@ -17,7 +17,7 @@ internal static class Comparisons
                     + "Test for it with IS NULL or IS NOT NULL.");
         }
 
-        var type = TypeFor(left.Type, right.Type);
+        var type = FindComparisonType(left.Type, right.Type);
         var isOrdered = type is not (null or ArrayType or MapType or StructType) && type != SqlType.Boolean;
         var isSupported = isOrdered || sign is "=" or "<>" or "IS NOT DISTINCT";
         if (type is null || !isSupported)
@@ -25,7 +25,7 @@ internal static class Comparisons
             throw new SqlException($"Operator {sign} cannot be used to compare {left.Type} and {right.Type}.");
         }
 
-        var compare = type == SqlType.Double ? OfDoubles(sign, left.Type, right.Type) : OfValues(sign);
+        var compare = type == SqlType.Double ? CreateDoubleComparer(sign, left.Type, right.Type) : CreateValueComparer(sign);
         // A DOUBLE beside a DECIMAL is compared by its digits, and needs no cast.
         var hasDecimal = left.Type is DecimalType || right.Type is DecimalType;
         var comparesDigits = type == SqlType.Double && hasDecimal;
@@ -52,16 +52,16 @@ internal static class Comparisons
 
     /// <summary>Converts a string literal that is compared with a column such as ROWTIME to milliseconds.</summary>
     /// <exception cref="SqlException">The string is not a valid time.</exception>
-    public static Binary WithTimes(Binary comparison)
+    public static Binary ParseTimeLiterals(Binary comparison)
     {
-        var left = IsTime(comparison.Right) ? MsOf(comparison.Left) : comparison.Left;
-        var right = IsTime(comparison.Left) ? MsOf(comparison.Right) : comparison.Right;
+        var left = IsTimeColumn(comparison.Right) ? ParseTimestampLiteral(comparison.Left) : comparison.Left;
+        var right = IsTimeColumn(comparison.Left) ? ParseTimestampLiteral(comparison.Right) : comparison.Right;
         return comparison with { Left = left, Right = right };
     }
 
-    private static bool IsTime(Expression value) => value is ColumnReference column && Times.Contains(column.Name);
+    private static bool IsTimeColumn(Expression value) => value is ColumnReference column && TimeColumns.Contains(column.Name);
 
-    private static Expression MsOf(Expression value)
+    private static Expression ParseTimestampLiteral(Expression value)
     {
         try
         {
@@ -73,7 +73,7 @@ internal static class Comparisons
         }
     }
 
-    private static Func<object, object, bool> OfValues(string sign) => sign switch
+    private static Func<object, object, bool> CreateValueComparer(string sign) => sign switch
     {
         "=" or "IS NOT DISTINCT" => Values.AreEqual,
         "<>" => (x, y) => !Values.AreEqual(x, y),
@@ -84,12 +84,12 @@ internal static class Comparisons
     };
 
     /// <summary>Compares doubles. NaN is not less than, greater than or equal to any value.</summary>
-    private static Func<object, object, bool> OfDoubles(string sign, SqlType left, SqlType right)
+    private static Func<object, object, bool> CreateDoubleComparer(string sign, SqlType left, SqlType right)
     {
         if (left is DecimalType || right is DecimalType)
         {
-            var compare = OfValues(sign);
-            return (x, y) => compare(Digits(x), Digits(y));
+            var compare = CreateValueComparer(sign);
+            return (x, y) => compare(ToDecimal(x), ToDecimal(y));
         }
 
         return sign switch
@@ -103,10 +103,10 @@ internal static class Comparisons
         };
     }
 
-    private static object Digits(object value) => value is double number ? Decimals.Of(Math.Clamp(number, double.MinValue, double.MaxValue)) : value;
+    private static object ToDecimal(object value) => value is double number ? Decimals.Of(Math.Clamp(number, double.MinValue, double.MaxValue)) : value;
 
     /// <summary>The type in which both operands are compared; null if they cannot be compared.</summary>
-    private static SqlType? TypeFor(SqlType left, SqlType right)
+    private static SqlType? FindComparisonType(SqlType left, SqlType right)
     {
         if (Casts.Common(left, right) is { } common)
         {

@@ -35,15 +35,15 @@ internal sealed record Compiled(SqlType? Type, Func<object?[], object?> Evaluate
         }
 
         var cast = Casts.Find(Type, type, isExact) ?? throw new SqlException($"There is no cast from {Type} to {type}.");
-        cast = CallGuard.Around(Type, cast);
+        cast = CallGuard.GuardConversion(Type, cast);
         return new Compiled(type, row => Evaluate(row) is { } value ? cast(value) : null);
     }
 
     /// <summary>Keeps the size of the expression's largest value reserved.</summary>
-    public Compiled Counted()
+    public Compiled WithMemoryReservation()
     {
         var guard = new CallGuard(Growth.None);
-        return this with { Evaluate = row => guard.Keep(Evaluate(row)) };
+        return this with { Evaluate = row => guard.ReserveResult(Evaluate(row)) };
     }
 
     /// <summary>Makes the expression return null if its evaluation fails, so that the enclosing expression can still be evaluated.</summary>
@@ -60,7 +60,7 @@ internal sealed record Compiled(SqlType? Type, Func<object?[], object?> Evaluate
         catch (Exception e)
             when (e is ArithmeticException or FormatException or ArgumentException or InvalidCastException or RegexMatchTimeoutException)
         {
-            RowProblems.Failed(e, row, source);
+            RowProblems.ReportFailure(e, row, source);
             return null;
         }
     }

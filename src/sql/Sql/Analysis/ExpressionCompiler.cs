@@ -12,41 +12,41 @@ namespace Milena.Sql.Analysis;
 internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions, bool isLambda = false) : IExpressionCompiler
 {
     /// <summary>IN uses a hash set if it has more values than this and all are literals.</summary>
-    private const int FewValues = 8;
+    private const int MaxLinearSearchValues = 8;
 
-    public Compiled Condition(Expression expression) => Boolean(expression, "WHERE expression") with { Source = expression };
+    public Compiled Condition(Expression expression) => CompileBoolean(expression, "WHERE expression") with { Source = expression };
 
     public Compiled Compile(Expression expression)
     {
         StatementBudget.Step(Sizes.PlanNode);
         var compiled = CompileNode(expression);
         // A constructor only refers to its parts, but each reference becomes a copy when the value is written.
-        return expression is ArrayOf or MapOf or StructOf ? compiled.Counted() : compiled;
+        return expression is ArrayOf or MapOf or StructOf ? compiled.WithMemoryReservation() : compiled;
     }
 
     private Compiled CompileNode(Expression expression) => expression switch
     {
-        Literal literal => new Compiled(TypeOf(literal.Value), _ => literal.Value),
-        ColumnReference reference => Column(scope.Find(reference)),
-        Unary { Operator: "NOT" } not => Not(not),
-        Unary unary => Negative(Compile(unary.Operand)),
-        Binary { Operator: "AND" or "OR" } logical => Logic(logical),
-        Binary { Operator: "||" } texts => Call(new Call("CONCAT", [texts.Left, texts.Right])),
+        Literal literal => new Compiled(InferLiteralType(literal.Value), _ => literal.Value),
+        ColumnReference reference => CompileColumn(scope.Find(reference)),
+        Unary { Operator: "NOT" } not => CompileNot(not),
+        Unary unary => CompileNegation(Compile(unary.Operand)),
+        Binary { Operator: "AND" or "OR" } logical => CompileAndOr(logical),
+        Binary { Operator: "||" } texts => CompileCall(new Call("CONCAT", [texts.Left, texts.Right])),
         Binary { Operator: "+" or "-" or "*" or "/" or "%" } arithmetic =>
             Arithmetic.Compile(arithmetic.Operator, Compile(arithmetic.Left), Compile(arithmetic.Right), isLambda, arithmetic.IsRounded),
         Binary comparison => CompileComparison(comparison),
         Between between => Compile(new Binary("AND", new Binary(">=", between.Value, between.Low), new Binary("<=", between.Value, between.High))),
-        In @in => In(@in),
+        In @in => CompileIn(@in),
         Like like => LikePattern.Compile(Compile(like.Value), Compile(like.Pattern), like.Escape),
-        IsNull isNull => IsNull(Compile(isNull.Value)),
-        Case @case => Case(@case),
+        IsNull isNull => CompileIsNull(Compile(isNull.Value)),
+        Case @case => CompileCase(@case),
         Cast cast => Compile(TargetTyping.OfCast.Apply(cast.Value, cast.Type)).As(cast.Type).OrNull(cast),
-        Subscript subscript => Subscript(Compile(subscript.Value), Compile(subscript.Index)),
-        Field field => Field(Compile(field.Value), field.Name),
-        ArrayOf array => Array(array),
-        MapOf map => Map(map),
-        StructOf fields => Struct(fields),
-        Call call => Call(call),
+        Subscript subscript => CompileSubscript(Compile(subscript.Value), Compile(subscript.Index)),
+        Field field => CompileFieldAccess(Compile(field.Value), field.Name),
+        ArrayOf array => CompileArray(array),
+        MapOf map => CompileMap(map),
+        StructOf fields => CompileStruct(fields),
+        Call call => CompileCall(call),
         Computed computed => computed.Compile([.. computed.Arguments.Select(Compile)]),
         SubQuery => throw new SqlException("A query within another works only in a SELECT that ends."),
         Star => Compile(new Literal(1)),
@@ -55,11 +55,11 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
 
     private Compiled CompileComparison(Binary comparison)
     {
-        var (sign, left, right) = Comparisons.WithTimes(comparison);
+        var (sign, left, right) = Comparisons.ParseTimeLiterals(comparison);
         return Comparisons.Compile(sign, Compile(left), Compile(right));
     }
 
-    private Compiled Boolean(Expression expression, string clause)
+    private Compiled CompileBoolean(Expression expression, string clause)
     {
         var compiled = Compile(expression);
         if (compiled.Type != SqlType.Boolean)
@@ -70,7 +70,7 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         return compiled;
     }
 
-    private static SqlType? TypeOf(object? literal) => literal switch
+    private static SqlType? InferLiteralType(object? literal) => literal switch
     {
         null => null,
         string => SqlType.String,
@@ -78,11 +78,11 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         long => SqlType.Bigint,
         double => SqlType.Double,
         bool => SqlType.Boolean,
-        decimal or WideDecimal => Decimals.TypeOf(literal),
+        decimal or WideDecimal => Decimals.InferLiteralType(literal),
         _ => throw new SqlException($"A literal of {literal.GetType().Name} has no type."),
     };
 
-    private static Compiled IsNull(Compiled value) => new(SqlType.Boolean, row =>
+    private static Compiled CompileIsNull(Compiled value) => new(SqlType.Boolean, row =>
     {
         if (value.Evaluate(row) is not null)
         {
@@ -93,7 +93,7 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         return true;
     });
 
-    private static Compiled Negative(Compiled value)
+    private static Compiled CompileNegation(Compiled value)
     {
         if (value.Type is not { IsNumber: true } type)
         {
@@ -110,7 +110,7 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         });
     }
 
-    private static Compiled Field(Compiled value, string name)
+    private static Compiled CompileFieldAccess(Compiled value, string name)
     {
         var fields = value.Type as StructType ?? throw new SqlException($"Only a STRUCT has fields, and the value before -> is {value.Type}.");
         var index = fields.Fields.ToList().FindIndex(field => field.Name == name);
@@ -122,7 +122,7 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         return new Compiled(fields.Fields[index].Type, row => ((object?[]?)value.Evaluate(row))?[index]);
     }
 
-    private static Compiled Subscript(Compiled value, Compiled index)
+    private static Compiled CompileSubscript(Compiled value, Compiled index)
     {
         switch (value.Type)
         {
@@ -142,7 +142,7 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
             return null;
         }
 
-        return ItemAt(items, number);
+        return GetArrayItem(items, number);
     });
 
     private static Compiled CompileMapSubscript(MapType type, Compiled map, Compiled index) => new(type.Value, row =>
@@ -156,25 +156,25 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
     });
 
     /// <summary>Counts from 1, and from the end where the number is negative.</summary>
-    private static object? ItemAt(IList items, int number)
+    private static object? GetArrayItem(IList items, int number)
     {
         var index = number < 0 ? items.Count + number : number - 1;
         return index >= 0 && index < items.Count ? items[index] : null;
     }
 
-    private Compiled Column(int index) => new(scope.Columns[index].Type, row => row[index]);
+    private Compiled CompileColumn(int index) => new(scope.Columns[index].Type, row => row[index]);
 
     /// <summary>A comparison with null is false, so its negation is true. NOT of a null value is null.</summary>
-    private Compiled Not(Unary not)
+    private Compiled CompileNot(Unary not)
     {
-        var value = Boolean(not.Operand, "NOT");
+        var value = CompileBoolean(not.Operand, "NOT");
         return new Compiled(SqlType.Boolean, row => value.Evaluate(row) is bool flag ? !flag : null);
     }
 
-    private Compiled Logic(Binary logical)
+    private Compiled CompileAndOr(Binary logical)
     {
-        var left = Boolean(logical.Left, logical.Operator);
-        var right = Boolean(logical.Right, logical.Operator);
+        var left = CompileBoolean(logical.Left, logical.Operator);
+        var right = CompileBoolean(logical.Right, logical.Operator);
         if (logical.Operator == "AND")
         {
             return new Compiled(SqlType.Boolean, row => left.Evaluate(row) is true && right.Evaluate(row) is true);
@@ -183,12 +183,12 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         return new Compiled(SqlType.Boolean, row => left.Evaluate(row) is true || right.Evaluate(row) is true);
     }
 
-    private Compiled In(In @in)
+    private Compiled CompileIn(In @in)
     {
-        var (_, values) = new OneType(Compile).Of([@in.Value, .. @in.Values]);
+        var (_, values) = new OneType(Compile).ConvertToCommonType([@in.Value, .. @in.Values]);
         var operand = values[0];
         var candidates = values[1..];
-        if (@in.Values.Count > FewValues && @in.Values.All(value => value is Literal))
+        if (@in.Values.Count > MaxLinearSearchValues && @in.Values.All(value => value is Literal))
         {
             var keys = candidates.Select(candidate => new SqlKey([candidate.Evaluate([])])).ToHashSet();
             return new Compiled(
@@ -202,14 +202,14 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         });
     }
 
-    private Compiled Case(Case @case)
+    private Compiled CompileCase(Case @case)
     {
         var conditions = new List<Compiled>();
         foreach (var branch in @case.Cases)
         {
             if (@case.Value is null)
             {
-                conditions.Add(Boolean(branch.When, "WHEN"));
+                conditions.Add(CompileBoolean(branch.When, "WHEN"));
             }
             else
             {
@@ -220,7 +220,7 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         // ELSE is compiled first, so an error in it is reported before one in a THEN.
         var elseResult = @case.Else is null ? new Compiled(null, _ => null) : Compile(@case.Else);
         var results = @case.Cases.Select(branch => Compile(branch.Then)).Append(elseResult).ToList();
-        var type = CommonType(results, "CASE") ?? throw new SqlException(
+        var type = FindCommonType(results, "CASE") ?? throw new SqlException(
             "This CASE has no type, because every result is NULL. CAST one result to the type that is meant.");
         results = [.. results.Select(result => result.As(type))];
         return new Compiled(type, row =>
@@ -237,7 +237,7 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         });
     }
 
-    private static SqlType? CommonType(IEnumerable<Compiled> values, string what)
+    private static SqlType? FindCommonType(IEnumerable<Compiled> values, string what)
     {
         SqlType? type = null;
         foreach (var value in values)
@@ -252,9 +252,9 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         return type;
     }
 
-    private Compiled Array(ArrayOf array)
+    private Compiled CompileArray(ArrayOf array)
     {
-        var (type, items) = new OneType(Compile).Of(array.Items);
+        var (type, items) = new OneType(Compile).ConvertToCommonType(array.Items);
         if (items.Count == 0)
         {
             throw new SqlException("ARRAY[] has no item to take its type from. Give it an item.");
@@ -269,10 +269,10 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         return new Compiled(new ArrayType(type), row => items.ConvertAll(item => item.Evaluate(row)));
     }
 
-    private Compiled Map(MapOf map)
+    private Compiled CompileMap(MapOf map)
     {
-        var (keyType, keys) = new OneType(Compile).Of([.. map.Entries.Select(entry => entry.Key)]);
-        var (valueType, values) = new OneType(Compile).Of([.. map.Entries.Select(entry => entry.Value)]);
+        var (keyType, keys) = new OneType(Compile).ConvertToCommonType([.. map.Entries.Select(entry => entry.Key)]);
+        var (valueType, values) = new OneType(Compile).ConvertToCommonType([.. map.Entries.Select(entry => entry.Value)]);
         if (keys.Count == 0)
         {
             throw new SqlException("MAP() has no entry to take its types from. Give it an entry, as in MAP('a' := 1).");
@@ -285,10 +285,10 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
                 $"This MAP has no type, because every {untypedPart} is NULL. CAST a NULL to the type that is meant.");
         }
 
-        return Map(new MapType(keyType, valueType), keys, values);
+        return CreateMapConstructor(new MapType(keyType, valueType), keys, values);
     }
 
-    internal static Compiled Map(MapType type, List<Compiled> keys, List<Compiled> values) => new(type, row =>
+    internal static Compiled CreateMapConstructor(MapType type, List<Compiled> keys, List<Compiled> values) => new(type, row =>
     {
         var entries = new Dictionary<object, object?>();
         for (var i = 0; i < keys.Count; i++)
@@ -310,7 +310,7 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
     });
 
     /// <exception cref="SqlException">Two fields have one name.</exception>
-    internal static void CheckNames(StructOf fields)
+    internal static void CheckUniqueFieldNames(StructOf fields)
     {
         if (fields.Fields.GroupBy(field => field.Name).FirstOrDefault(group => group.Count() > 1) is { } duplicate)
         {
@@ -318,9 +318,9 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         }
     }
 
-    private Compiled Struct(StructOf fields)
+    private Compiled CompileStruct(StructOf fields)
     {
-        CheckNames(fields);
+        CheckUniqueFieldNames(fields);
         var values = fields.Fields.Select(field => (field.Name, Value: Compile(field.Value).OrNull())).ToList();
         foreach (var (name, value) in values)
         {
@@ -334,7 +334,7 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         return new Compiled(type, row => values.Select(field => field.Value.Evaluate(row)).ToArray());
     }
 
-    private Compiled Call(Call call)
+    private Compiled CompileCall(Call call)
     {
         if (call.Arguments is [Star])
         {

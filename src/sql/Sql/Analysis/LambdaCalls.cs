@@ -16,7 +16,7 @@ internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
         {
             if (valueArguments[i]?.Type is { } type)
             {
-                Bind(function.Signature.ParameterAt(i), type, typeBindings);
+                BindTypeVariables(function.Signature.ParameterAt(i), type, typeBindings);
             }
         }
 
@@ -26,7 +26,7 @@ internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
         {
             if (call.Arguments[i] is Lambda lambda)
             {
-                arguments[i] = Lambda(call.Name, lambda, (LambdaType)function.Signature.ParameterAt(i), typeBindings);
+                arguments[i] = CompileLambda(call.Name, lambda, (LambdaType)function.Signature.ParameterAt(i), typeBindings);
             }
         }
 
@@ -49,7 +49,7 @@ internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
         return new Compiled(result, row => ExpressionCompiler.Invoke(function, result, arguments, row));
     }
 
-    private static void Bind(SqlType parameter, SqlType argument, Dictionary<string, SqlType> typeBindings)
+    private static void BindTypeVariables(SqlType parameter, SqlType argument, Dictionary<string, SqlType> typeBindings)
     {
         switch (parameter, argument)
         {
@@ -57,17 +57,17 @@ internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
                 typeBindings[any.Name] = argument;
                 break;
             case (ArrayType left, ArrayType right):
-                Bind(left.Item, right.Item, typeBindings);
+                BindTypeVariables(left.Item, right.Item, typeBindings);
                 break;
             case (MapType left, MapType right):
-                Bind(left.Key, right.Key, typeBindings);
-                Bind(left.Value, right.Value, typeBindings);
+                BindTypeVariables(left.Key, right.Key, typeBindings);
+                BindTypeVariables(left.Value, right.Value, typeBindings);
                 break;
         }
     }
 
     /// <summary>Compiles a lambda. Its parameters are appended to the columns of the row.</summary>
-    private Compiled Lambda(string function, Lambda lambda, LambdaType type, Dictionary<string, SqlType> typeBindings)
+    private Compiled CompileLambda(string function, Lambda lambda, LambdaType type, Dictionary<string, SqlType> typeBindings)
     {
         if (lambda.Parameters.Count != type.Parameters.Count)
         {
@@ -88,13 +88,13 @@ internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
             if (type.Result is AnyType any && !typeBindings.TryAdd(any.Name, body.Type))
             {
                 var boundType = typeBindings[any.Name];
-                if (!Holds(boundType, body.Type))
+                if (!CanHold(boundType, body.Type))
                 {
-                    typeBindings[any.Name] = Wider(boundType, body.Type)
+                    typeBindings[any.Name] = FindWiderType(boundType, body.Type)
                         ?? throw new SqlException(
                             $"The function given to {function} gives {body.Type} where it got {boundType}. CAST one to the type of the other.");
                     // The parameters may have the widened type too, so the body must be compiled again.
-                    return Lambda(function, lambda, type, typeBindings);
+                    return CompileLambda(function, lambda, type, typeBindings);
                 }
 
                 body = body.As(boundType);
@@ -109,7 +109,7 @@ internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
     }
 
     /// <summary>Whether values of one type can become another without losing digits.</summary>
-    private static bool Holds(SqlType type, SqlType given) => (type, given) switch
+    private static bool CanHold(SqlType type, SqlType given) => (type, given) switch
     {
         (DecimalType left, DecimalType right) => right.Scale <= left.Scale,
         (DecimalType, _) when given != SqlType.Double => given.IsNumber,
@@ -117,7 +117,7 @@ internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
     };
 
     /// <summary>A wider type that holds both types. A decimal gets the maximum precision, because a sum needs more digits with each item.</summary>
-    private static SqlType? Wider(SqlType type, SqlType given)
+    private static SqlType? FindWiderType(SqlType type, SqlType given)
     {
         if (!type.IsNumber)
         {

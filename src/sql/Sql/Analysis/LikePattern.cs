@@ -33,8 +33,8 @@ internal static class LikePattern
             if (like != parsed.Like)
             {
                 var wildcardCount = like.AsSpan().CountAny('%', '_');
-                guard.KeepBytes(((int)Growth.Usual * Sizes.Of(like)) + (WildcardBytes * wildcardCount));
-                parsed = new ParsedPattern(like, Parse(like, escape));
+                guard.ReserveResultBytes(((int)Growth.Usual * Sizes.Of(like)) + (WildcardBytes * wildcardCount));
+                parsed = new ParsedPattern(like, TranslateToRegex(like, escape));
                 cached = parsed;
             }
 
@@ -43,7 +43,7 @@ internal static class LikePattern
     }
 
     /// <exception cref="FormatException">The pattern ends with the escape character.</exception>
-    private static Regex Parse(string like, char? escape)
+    private static Regex TranslateToRegex(string like, char? escape)
     {
         var pattern = new StringBuilder(@"\A");
         for (var i = 0; i < like.Length; i++)

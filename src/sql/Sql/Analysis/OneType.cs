@@ -14,24 +14,24 @@ internal sealed class OneType(Func<Expression, Compiled> compile)
 
     /// <returns>A null type where all values are NULL.</returns>
     /// <exception cref="SqlException">The values have no common type.</exception>
-    public (SqlType? Type, List<Compiled> Values) Of(IReadOnlyList<Expression> values)
+    public (SqlType? Type, List<Compiled> Values) ConvertToCommonType(IReadOnlyList<Expression> values)
     {
-        var type = Join(null, values);
+        var type = WidenType(null, values);
         if (type is null)
         {
-            return (null, [.. values.Select(Compile)]);
+            return (null, [.. values.Select(CompileOnce)]);
         }
 
-        return (type, [.. values.Select(value => Convert(value, type).OrNull())]);
+        return (type, [.. values.Select(value => ConvertToType(value, type).OrNull())]);
     }
 
-    private static SqlException Wrong(string text, SqlType type) =>
+    private static SqlException CreateConversionError(string text, SqlType type) =>
         new($"The text \"{text}\" cannot be read as {(type is DecimalType ? "DECIMAL" : type)}.");
 
-    private static decimal? NumberIn(string text) =>
+    private static decimal? TryParseNumber(string text) =>
         decimal.TryParse(text.Trim(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : null;
 
-    private static SqlType TypeOf(decimal number)
+    private static SqlType InferNumberType(decimal number)
     {
         if (number.Scale > 0 || Math.Abs(number) > long.MaxValue)
         {
@@ -41,7 +41,7 @@ internal sealed class OneType(Func<Expression, Compiled> compile)
         return Math.Abs(number) > int.MaxValue ? SqlType.Bigint : SqlType.Integer;
     }
 
-    private Compiled Compile(Expression value)
+    private Compiled CompileOnce(Expression value)
     {
         if (!_compiled.TryGetValue(value, out var compiled))
         {
@@ -52,19 +52,19 @@ internal sealed class OneType(Func<Expression, Compiled> compile)
         return compiled;
     }
 
-    private SqlType? Join(SqlType? type, IEnumerable<Expression> values) => values.Aggregate(type, Join);
+    private SqlType? WidenType(SqlType? type, IEnumerable<Expression> values) => values.Aggregate(type, WidenType);
 
-    private SqlType? Join(SqlType? type, Expression value)
+    private SqlType? WidenType(SqlType? type, Expression value)
     {
         switch (value, type)
         {
             case (Literal { Value: string text }, { IsNumber: true }):
-                var number = NumberIn(text) ?? throw Wrong(text, type);
-                return Casts.Common(type, TypeOf(number));
+                var number = TryParseNumber(text) ?? throw CreateConversionError(text, type);
+                return Casts.Common(type, InferNumberType(number));
             case (Literal { Value: string text }, _) when type == SqlType.Boolean:
                 if (!Casts.IsBoolean(text.Trim()))
                 {
-                    throw Wrong(text, type);
+                    throw CreateConversionError(text, type);
                 }
 
                 return type;
@@ -72,16 +72,16 @@ internal sealed class OneType(Func<Expression, Compiled> compile)
             case (Literal, _) when type == SqlType.String:
                 return type;
             case (ArrayOf items, ArrayType array):
-                return new ArrayType(Join(array.Item, items.Items)!);
+                return new ArrayType(WidenType(array.Item, items.Items)!);
             case (MapOf entries, MapType map):
-                var keyType = Join(map.Key, entries.Entries.Select(entry => entry.Key))!;
-                var mapValueType = Join(map.Value, entries.Entries.Select(entry => entry.Value))!;
+                var keyType = WidenType(map.Key, entries.Entries.Select(entry => entry.Key))!;
+                var mapValueType = WidenType(map.Value, entries.Entries.Select(entry => entry.Value))!;
                 return new MapType(keyType, mapValueType);
             case (StructOf fields, StructType structType):
                 return WidenStructType(structType, fields);
         }
 
-        var valueType = Compile(value).Type;
+        var valueType = CompileOnce(value).Type;
         if (type is null && valueType is null)
         {
             return null;
@@ -99,23 +99,23 @@ internal sealed class OneType(Func<Expression, Compiled> compile)
         foreach (var field in type.Fields)
         {
             var fieldValues = value.Fields.Where(entry => entry.Name == field.Name).Select(entry => entry.Value);
-            widenedFields.Add((field.Name, Join(field.Type, fieldValues)!));
+            widenedFields.Add((field.Name, WidenType(field.Type, fieldValues)!));
         }
 
-        var valueType = (StructType)Compile(value).Type!;
+        var valueType = (StructType)CompileOnce(value).Type!;
         var newFields = valueType.Fields.Where(field => !widenedFields.Exists(widened => widened.Name == field.Name));
         return new StructType([.. widenedFields, .. newFields]);
     }
 
-    private Compiled Convert(Expression value, SqlType type)
+    private Compiled ConvertToType(Expression value, SqlType type)
     {
         if (value is Literal { Value: string text } && type.IsNumber)
         {
-            var number = NumberIn(text)!.Value;
-            var literalType = TypeOf(number) as DecimalType ?? new DecimalType(DecimalPrecision, 0);
+            var number = TryParseNumber(text)!.Value;
+            var literalType = InferNumberType(number) as DecimalType ?? new DecimalType(DecimalPrecision, 0);
             return new Compiled(literalType, _ => number).As(type);
         }
 
-        return Compile(value).As(type);
+        return CompileOnce(value).As(type);
     }
 }

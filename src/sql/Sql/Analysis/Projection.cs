@@ -69,19 +69,19 @@ internal static class Projection
                 return $"{reference.Source}_{reference.Name}";
             }
 
-            return NameOf(expression, usedNames, ref nextNumber);
+            return GenerateName(expression, usedNames, ref nextNumber);
         }
     }
 
     /// <summary>Makes up a name for a column that has none.</summary>
-    public static string NameOf(Expression value, HashSet<string> usedNames, ref int nextNumber)
+    public static string GenerateName(Expression value, HashSet<string> usedNames, ref int nextNumber)
     {
         switch (value)
         {
             case ColumnReference reference:
                 return reference.Name;
             case Field field:
-                return Free(field.Name, usedNames);
+                return ReserveUniqueName(field.Name, usedNames);
             default:
                 string name;
                 do
@@ -94,7 +94,7 @@ internal static class Projection
         }
     }
 
-    private static string Free(string name, HashSet<string> usedNames)
+    private static string ReserveUniqueName(string name, HashSet<string> usedNames)
     {
         var candidate = name;
         for (var number = 1; !usedNames.Add(candidate); number++)

@@ -35,14 +35,14 @@ internal sealed record Scope(IReadOnlyList<ScopeColumn> Columns)
         var found = Enumerable.Range(0, Columns.Count).Where(index => Columns[index].IsNamedBy(reference)).ToList();
         if (found.Count != 1)
         {
-            throw Unresolved(reference);
+            throw CreateUnresolvedError(reference);
         }
 
         return found[0];
     }
 
     /// <summary>The error for a name that stands for no column, or for several.</summary>
-    public SqlException Unresolved(ColumnReference reference)
+    public SqlException CreateUnresolvedError(ColumnReference reference)
     {
         var matches = Columns.Where(column => column.IsNamedBy(reference)).ToList();
         if (matches.Count > 0)
@@ -51,7 +51,7 @@ internal sealed record Scope(IReadOnlyList<ScopeColumn> Columns)
             return new SqlException($"Column '{reference.Name}' is ambiguous. Could be {candidates}.");
         }
 
-        var hint = UnsupportedSql.ForColumn(reference.Name) ?? Suggest(reference);
+        var hint = UnsupportedSql.ForColumn(reference.Name) ?? SuggestCorrection(reference);
         return new SqlException($"Column '{reference}' cannot be resolved.{hint}");
     }
 
@@ -63,7 +63,7 @@ internal sealed record Scope(IReadOnlyList<ScopeColumn> Columns)
         return found.Count == 1 ? found[0] : null;
     }
 
-    private string Suggest(ColumnReference reference)
+    private string SuggestCorrection(ColumnReference reference)
     {
         var hasKnownSource = reference.Source is not null && Columns.Any(column => column.Source == reference.Source);
         var candidates = Columns.Where(column => !hasKnownSource || column.Source == reference.Source);

@@ -17,7 +17,7 @@ internal sealed class TargetTyping(Func<Compiled, SqlType, Compiled> convert, bo
     public static TargetTyping OfResults { get; } = new(CastLiteralOrWiden);
 
     /// <returns>An expression of the type; or the same expression, if its type does not depend on its target.</returns>
-    public Expression Apply(Expression value, SqlType type) => IsIncomplete(value, type) ? Typed(value, type) : value;
+    public Expression Apply(Expression value, SqlType type) => IsIncomplete(value, type) ? AssignType(value, type) : value;
 
     private static Compiled CastLiteralOrWiden(Compiled part, SqlType type)
     {
@@ -30,7 +30,7 @@ internal sealed class TargetTyping(Func<Compiled, SqlType, Compiled> convert, bo
         return part.As(type).OrNull();
     }
 
-    private static Expression FieldOf(StructOf fields, string name) =>
+    private static Expression GetFieldOrNull(StructOf fields, string name) =>
         fields.Fields.FirstOrDefault(field => field.Name == name).Value ?? new Literal(null);
 
     private bool IsIncomplete(Expression value, SqlType type) => (value, type) switch
@@ -66,40 +66,40 @@ internal sealed class TargetTyping(Func<Compiled, SqlType, Compiled> convert, bo
     private bool AreIncomplete(IReadOnlyList<Expression> items, SqlType type) =>
         items.All(item => item is Literal { Value: null }) || items.Any(item => item is not Literal && IsIncomplete(item, type));
 
-    private Computed Typed(Expression value, SqlType type)
+    private Computed AssignType(Expression value, SqlType type)
     {
         StatementBudget.Step();
         var text = $"AS {type}";
         switch (value, type)
         {
             case (ArrayOf array, ArrayType arrayType):
-                var items = array.Items.Select(item => Typed(item, arrayType.Item));
+                var items = array.Items.Select(item => AssignType(item, arrayType.Item));
                 return new Computed(text, [.. items], parts => CompileArray(arrayType, parts));
             case (MapOf map, MapType mapType):
-                var keys = map.Entries.Select(entry => Typed(entry.Key, mapType.Key));
-                var values = map.Entries.Select(entry => Typed(entry.Value, mapType.Value));
+                var keys = map.Entries.Select(entry => AssignType(entry.Key, mapType.Key));
+                var values = map.Entries.Select(entry => AssignType(entry.Value, mapType.Value));
                 return new Computed(text, [.. keys, .. values], parts => CompileMap(mapType, parts, map.Entries.Count));
             case (StructOf fields, StructType structType):
-                return new Computed(text, [.. FieldsOf(fields, structType)], parts => CompileStruct(structType, parts));
+                return new Computed(text, [.. AssignFieldTypes(fields, structType)], parts => CompileStruct(structType, parts));
             default:
                 return new Computed(text, [value], parts => convert(parts[0] with { Source = value }, type));
         }
     }
 
     private static Compiled CompileArray(ArrayType type, IReadOnlyList<Compiled> items) =>
-        new Compiled(type, row => items.Select(item => item.Evaluate(row)).ToList()).Counted();
+        new Compiled(type, row => items.Select(item => item.Evaluate(row)).ToList()).WithMemoryReservation();
 
     /// <param name="parts">All keys, followed by all values.</param>
     private static Compiled CompileMap(MapType type, IReadOnlyList<Compiled> parts, int entryCount) =>
-        ExpressionCompiler.Map(type, [.. parts.Take(entryCount)], [.. parts.Skip(entryCount)]).Counted();
+        ExpressionCompiler.CreateMapConstructor(type, [.. parts.Take(entryCount)], [.. parts.Skip(entryCount)]).WithMemoryReservation();
 
     private static Compiled CompileStruct(StructType type, IReadOnlyList<Compiled> fields) =>
-        new Compiled(type, row => fields.Select(field => field.Evaluate(row)).ToArray()).Counted();
+        new Compiled(type, row => fields.Select(field => field.Evaluate(row)).ToArray()).WithMemoryReservation();
 
     /// <exception cref="SqlException">A field is given twice, or the type lacks it.</exception>
-    private IEnumerable<Expression> FieldsOf(StructOf fields, StructType type)
+    private IEnumerable<Expression> AssignFieldTypes(StructOf fields, StructType type)
     {
-        ExpressionCompiler.CheckNames(fields);
+        ExpressionCompiler.CheckUniqueFieldNames(fields);
         // The value of a misspelled field would be lost, and the intended field would be null.
         var unknownNames = fields.Fields.Select(field => field.Name).Except(type.Fields.Select(field => field.Name));
         if (!isCast && unknownNames.FirstOrDefault() is { } unknown)
@@ -107,6 +107,6 @@ internal sealed class TargetTyping(Func<Compiled, SqlType, Compiled> convert, bo
             throw new SqlException($"There is no field '{unknown}' in {type}.");
         }
 
-        return type.Fields.Select(field => Typed(FieldOf(fields, field.Name), field.Type));
+        return type.Fields.Select(field => AssignType(GetFieldOrNull(fields, field.Name), field.Type));
     }
 }

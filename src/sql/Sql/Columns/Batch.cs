@@ -69,11 +69,11 @@ internal sealed class ColumnBatch(ColumnVector?[] columns, int count, Scratch sc
         return new ColumnBatch(columns, rows.Count, scratch);
     }
 
-    public override IAsyncEnumerable<object?[]> ReadRows() => Rows().ToAsyncEnumerable();
+    public override IAsyncEnumerable<object?[]> ReadRows() => EnumerateRows().ToAsyncEnumerable();
 
     /// <summary>A column that has one value in all rows.</summary>
     /// <param name="defaultLayout">The layout if the value is null.</param>
-    public ColumnVector Constant(object? value, Layout defaultLayout)
+    public ColumnVector CreateConstant(object? value, Layout defaultLayout)
     {
         var layout = value is null ? defaultLayout : Layout.Of(value);
         var code = Layout.Null;
@@ -98,7 +98,7 @@ internal sealed class ColumnBatch(ColumnVector?[] columns, int count, Scratch sc
 
     /// <summary>Removes the rows for which a condition is not true.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public void Keep(ColumnVector condition)
+    public void KeepRowsWhere(ColumnVector condition)
     {
         var flags = condition.Codes.AsSpan(0, Count);
         var keptCount = flags.Count(1);
@@ -124,7 +124,7 @@ internal sealed class ColumnBatch(ColumnVector?[] columns, int count, Scratch sc
         Count = keptCount;
     }
 
-    private IEnumerable<object?[]> Rows()
+    private IEnumerable<object?[]> EnumerateRows()
     {
         for (var index = 0; index < Count; index++)
         {

@@ -26,7 +26,7 @@ internal sealed record BatchCall(Reduction Reduction, VectorFunction Argument);
 /// <param name="statesOf">Finds or begins the accumulators of a key, which it may keep.</param>
 internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, Func<object?[], Accumulator[]> statesOf, Run.Holding held)
 {
-    private readonly KeyTable[] _tables = Array.ConvertAll(keys, _ => new KeyTable(held));
+    private readonly KeyTable[] _keyTables = Array.ConvertAll(keys, _ => new KeyTable(held));
     private readonly VectorFunction[] _arguments = Array.ConvertAll(calls, call => call.Argument);
     private readonly Pending[] _pending =
         Array.ConvertAll(calls, call => new Pending(call.Reduction == Reduction.Distinct ? new KeyTable(held) : null));
@@ -43,7 +43,7 @@ internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, 
             return false;
         }
 
-        var groups = FindGroups(values, batch);
+        var groups = AssignGroups(values, batch);
         var boxed = new List<(int Call, ColumnVector Values)>();
         for (var call = 0; call < calls.Length; call++)
         {
@@ -57,7 +57,7 @@ internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, 
 
             if (pending.Seen is { } seen)
             {
-                boxed.Add((call, OnlyNew(argument, groups, seen, batch)));
+                boxed.Add((call, NullOutDuplicates(argument, groups, seen, batch)));
             }
             else if (calls[call].Reduction == Reduction.Count || argument.Layout.IsExact)
             {
@@ -70,7 +70,7 @@ internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, 
             }
         }
 
-        AddBoxed(boxed, groups, batch);
+        AccumulateBoxedValues(boxed, groups, batch);
         return true;
     }
 
@@ -84,7 +84,7 @@ internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, 
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private static ColumnVector OnlyNew(ColumnVector values, long[] groups, KeyTable seen, ColumnBatch batch)
+    private static ColumnVector NullOutDuplicates(ColumnVector values, long[] groups, KeyTable seen, ColumnBatch batch)
     {
         var ids = batch.Rent();
         var next = seen.Count;
@@ -105,7 +105,7 @@ internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, 
     {
         for (var i = 0; i < keyValues.Length; i++)
         {
-            if (!_tables[i].Accepts(keyValues[i]))
+            if (!_keyTables[i].Accepts(keyValues[i]))
             {
                 return false;
             }
@@ -122,17 +122,17 @@ internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, 
         return true;
     }
 
-    private long[] FindGroups(ColumnVector[] values, ColumnBatch batch)
+    private long[] AssignGroups(ColumnVector[] values, ColumnBatch batch)
     {
         var groups = batch.Rent();
         groups.AsSpan(0, batch.Count).Clear();
         for (var i = 0; i < values.Length; i++)
         {
-            _tables[i].Add(values[i], batch, groups);
+            _keyTables[i].Add(values[i], batch, groups);
         }
 
         // New groups have the next numbers, in the order of their first rows.
-        var groupCount = _tables.Length == 0 ? 1 : _tables[^1].Count;
+        var groupCount = _keyTables.Length == 0 ? 1 : _keyTables[^1].Count;
         for (var row = 0; _states.Count < groupCount; row++)
         {
             row += groups.AsSpan(row, batch.Count - row).IndexOf(_states.Count);
@@ -148,7 +148,7 @@ internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, 
         return groups;
     }
 
-    private void AddBoxed(List<(int Call, ColumnVector Values)> boxed, long[] groups, ColumnBatch batch)
+    private void AccumulateBoxedValues(List<(int Call, ColumnVector Values)> boxed, long[] groups, ColumnBatch batch)
     {
         if (boxed.Count == 0)
         {

@@ -41,9 +41,9 @@ internal static class BatchSteps
         var batches = MapBatches(rows, expressions, functions, run, SelectBatch);
         return mapped.WithBatches(batches.Batches!, run);
 
-        Batch SelectBatch(Batch batch, VectorFunction[] vectors) => (Batch?)Project(batch, vectors) ?? new RowBatch(SelectRows(batch.ReadRows()));
+        Batch SelectBatch(Batch batch, VectorFunction[] vectors) => (Batch?)TryProject(batch, vectors) ?? new RowBatch(SelectRows(batch.ReadRows()));
 
-        IAsyncEnumerable<object?[]> SelectRows(IAsyncEnumerable<object?[]> read) => read.Select(row => Parts.ValuesOf(values, row));
+        IAsyncEnumerable<object?[]> SelectRows(IAsyncEnumerable<object?[]> read) => read.Select(row => Parts.EvaluateAll(values, row));
     }
 
     /// <returns>Null if no row is left.</returns>
@@ -61,7 +61,7 @@ internal static class BatchSteps
                     break;
                 }
 
-                columns.Keep(matches);
+                columns.KeepRowsWhere(matches);
                 columns.Scratch.Release(used);
                 appliedCount++;
             }
@@ -77,7 +77,7 @@ internal static class BatchSteps
         var rows = batch.ReadRows();
         foreach (var condition in conditions.Skip(appliedCount))
         {
-            rows = rows.Where(row => Planner.Holds(condition, row, run.Report));
+            rows = rows.Where(row => Planner.IsSatisfied(condition, row, run.Report));
         }
 
         return new RowBatch(rows);
@@ -118,7 +118,7 @@ internal static class BatchSteps
             run);
     }
 
-    private static ColumnBatch? Project(Batch batch, VectorFunction[] vectors)
+    private static ColumnBatch? TryProject(Batch batch, VectorFunction[] vectors)
     {
         if (batch is not ColumnBatch input || Evaluate(vectors, input) is not { } results)
         {

@@ -11,7 +11,7 @@ internal sealed class BoxedFunction(Compiled compiled, int[] columns, Layout usu
     /// <summary>A batch with larger results takes the row path, which holds one at a time.</summary>
     public const int MaxResultBytes = 512 << 10;
 
-    private const long Unknown = -1;
+    private const long NotEvaluated = -1;
 
     /// <returns>False if the expression or a part of it fails. The row path reports that, if it comes to the row.</returns>
     public static bool TryEvaluate(Compiled compiled, object?[] row, out object? value)
@@ -40,13 +40,13 @@ internal sealed class BoxedFunction(Compiled compiled, int[] columns, Layout usu
         // Results are cached by dictionary code. The slot after the last code is for null.
         var nullSlot = dictionaryColumn?.Dictionary!.Length ?? 0;
         var resultsByCode = batch.Scratch.Rent(nullSlot + 1);
-        resultsByCode.AsSpan(0, nullSlot + 1).Fill(Unknown);
+        resultsByCode.AsSpan(0, nullSlot + 1).Fill(NotEvaluated);
         var bytes = 0L;
         for (var index = 0; index < batch.Count; index++)
         {
             var code = dictionaryColumn?.Codes[index] ?? Layout.Null;
             ref var result = ref resultsByCode[code == Layout.Null ? nullSlot : code];
-            if (dictionaryColumn is null || result == Unknown)
+            if (dictionaryColumn is null || result == NotEvaluated)
             {
                 foreach (var needed in columns)
                 {
@@ -78,7 +78,7 @@ internal sealed class BoxedFunction(Compiled compiled, int[] columns, Layout usu
             indexes[index] = result;
         }
 
-        batch.Scratch.Count(bytes);
+        batch.Scratch.ReserveValueBytes(bytes);
         return ColumnVector.Of(results, indexes, batch.Count, usual, batch.Scratch);
     }
 

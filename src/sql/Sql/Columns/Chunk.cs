@@ -19,9 +19,9 @@ internal sealed record Chunk(int Partition, long FromOffset, int Count, PackedCo
     public static long SizeOf(StoredRecord record) => OverheadBytes + Sizes.Of(record.Key) + Sizes.Of(record.Value);
 
     /// <summary>Adds the other columns of an earlier chunk of the same offsets, if both have the same rows.</summary>
-    public Chunk With(Chunk earlier)
+    public Chunk MergeColumns(Chunk earlier)
     {
-        var hasSameRows = Count == earlier.Count && IrregularOffsets().SequenceEqual(earlier.IrregularOffsets());
+        var hasSameRows = Count == earlier.Count && ListIrregularOffsets().SequenceEqual(earlier.ListIrregularOffsets());
         if (!hasSameRows)
         {
             return this;
@@ -30,5 +30,5 @@ internal sealed record Chunk(int Partition, long FromOffset, int Count, PackedCo
         return this with { Columns = [.. Columns.Zip(earlier.Columns, (newer, older) => newer ?? older)] };
     }
 
-    private IEnumerable<long> IrregularOffsets() => Irregular.SelectMany(run => run.Records).Select(record => record.Offset);
+    private IEnumerable<long> ListIrregularOffsets() => Irregular.SelectMany(run => run.Records).Select(record => record.Offset);
 }

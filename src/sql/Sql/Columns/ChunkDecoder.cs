@@ -23,14 +23,14 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
 
     private readonly Source _source;
     private readonly ColumnBuilder?[] _builders;
-    private readonly ColumnBuilder[] _boxed;
-    private readonly RowFormat _keys;
-    private readonly RowFormat _values;
+    private readonly ColumnBuilder[] _objectBuilders;
+    private readonly RowFormat _keyFormat;
+    private readonly RowFormat _valueFormat;
     private readonly JsonScanner? _json;
     private readonly ColumnBuilder? _time, _partition, _offset, _timeColumn;
 
     /// <summary>The type of a key in Kafka's own format; otherwise null.</summary>
-    private readonly SqlType? _plainKey;
+    private readonly SqlType? _kafkaKeyType;
     private readonly bool _hasKeys;
     private readonly List<IrregularRecords> _irregular = [];
     private readonly PeakMemory _memory;
@@ -52,14 +52,14 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
         _source = source;
         _memory = new PeakMemory(run.Memory);
         _bufferBytes = (long)BytesPerValue * capacity * slots.Length;
-        _memory.Fit(_bufferBytes);
+        _memory.EnsureReserved(_bufferBytes);
         _maxBytes = Math.Min(run.Topics.Memory.MaxBytes >> 8, MaxChunkBytes);
 
         // The last three slots hold each record's timestamp, partition and offset.
         SqlType[] types = [.. source.Keys.Concat(source.Values).Select(column => column.Type), SqlType.Bigint, SqlType.Integer, SqlType.Bigint];
         var hasNestedTypes = types.Any(type => type is ArrayType or MapType or StructType);
         _growth = hasNestedTypes ? SourceRows.NestedGrowth : SourceRows.FlatGrowth;
-        var timeSlot = TimeSlotOf(source);
+        var timeSlot = FindTimeSlot(source);
         var layouts = Array.ConvertAll(types, type => Layout.Of(type, dialect));
         _builders = new ColumnBuilder?[layouts.Length];
         for (var slot = 0; slot < layouts.Length; slot++)
@@ -70,7 +70,7 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
             }
         }
 
-        _boxed = [.. _builders.Where((_, slot) => layouts[slot].Kind == ValueKind.Object).OfType<ColumnBuilder>()];
+        _objectBuilders = [.. _builders.Where((_, slot) => layouts[slot].Kind == ValueKind.Object).OfType<ColumnBuilder>()];
         _time = _builders[^3];
         _partition = _builders[^2];
         _offset = _builders[^1];
@@ -78,17 +78,17 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
 
         var valueBuilders = _builders[source.Keys.Count..^3];
         var needed = source.Values.Where((_, index) => valueBuilders[index] is not null).Select(column => column.Name).ToHashSet();
-        _keys = source.CreateKeyFormat();
-        _values = source.CreateValueFormat().Only(needed.Contains);
-        _json = _values is JsonFormat { IsBare: false } ? new JsonScanner(source.Values, valueBuilders) : null;
+        _keyFormat = source.CreateKeyFormat();
+        _valueFormat = source.CreateValueFormat().Only(needed.Contains);
+        _json = _valueFormat is JsonFormat { IsBare: false } ? new JsonScanner(source.Values, valueBuilders) : null;
         _hasKeys = source.Keys.Count > 0;
-        _plainKey = _keys is KafkaFormat && source.Keys is [var key] ? key.Type : null;
+        _kafkaKeyType = _keyFormat is KafkaFormat && source.Keys is [var key] ? key.Type : null;
     }
 
     public bool IsFull { get; private set; }
 
     /// <summary>Whether the records of a stream can be decoded into chunks.</summary>
-    public static bool Reads(Source source)
+    public static bool CanDecode(Source source)
     {
         var hasSupportedFormats = source.KeyFormat is "KAFKA" or "JSON" or "DELIMITED" or "NONE"
             && source.ValueFormat is "JSON" or "DELIMITED" or "KAFKA";
@@ -102,12 +102,12 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
             return true;
         }
 
-        var isTimeInValue = TimeSlotOf(source) >= source.Keys.Count;
+        var isTimeInValue = FindTimeSlot(source) >= source.Keys.Count;
         return isTimeInValue && source.TimeFormat is null;
     }
 
     /// <summary>The column of a chunk that TIMESTAMP names; -1 for none.</summary>
-    public static int TimeSlotOf(Source source) => source.Keys.Concat(source.Values).ToList().FindIndex(column => column.Name == source.TimeColumn);
+    public static int FindTimeSlot(Source source) => source.Keys.Concat(source.Values).ToList().FindIndex(column => column.Name == source.TimeColumn);
 
     public void Begin(OffsetSpan span)
     {
@@ -124,7 +124,7 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
         {
             if (!RecordPlaces.TryRead(records, at, out var record))
             {
-                throw batch.Malformed();
+                throw batch.CreateMalformedError();
             }
 
             var offset = header.BaseOffset + record.OffsetDelta;
@@ -135,7 +135,7 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
 
             var recordBytes = record.End - at;
             _creditBytes -= recordBytes;
-            if (_creditBytes < 0 && !TryReserve(recordBytes))
+            if (_creditBytes < 0 && !TryReserveMemory(recordBytes))
             {
                 return false;
             }
@@ -151,7 +151,7 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
             var isKeyRead = !_hasKeys || TryReadKey(records[record.KeyStart..], record.KeyLength);
             if (isKeyRead && TryReadValue(value, record.ValueLength) && HasValidRowTime())
             {
-                _time?.Codes[_count] = TimeOf(header, record.TimestampDelta);
+                _time?.Codes[_count] = GetTimestampMs(header, record.TimestampDelta);
                 _partition?.Codes[_count] = _span.Partition;
                 _offset?.Codes[_count] = offset;
                 _count++;
@@ -159,7 +159,7 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
             else
             {
                 var key = record.KeyLength < 0 ? null : records.Slice(record.KeyStart, record.KeyLength).ToArray();
-                AddIrregular(key, value[..record.ValueLength].ToArray(), TimeOf(header, record.TimestampDelta), offset);
+                AddIrregular(key, value[..record.ValueLength].ToArray(), GetTimestampMs(header, record.TimestampDelta), offset);
             }
         }
 
@@ -180,22 +180,22 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
     public void Dispose() => _memory.Dispose();
 
     /// <summary>As consumers report it.</summary>
-    private static long TimeOf(in RecordBatchHeader header, long delta) => Math.Clamp(
+    private static long GetTimestampMs(in RecordBatchHeader header, long delta) => Math.Clamp(
         header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : header.BaseTimestamp + delta, 0, MaxTimeMs);
 
     /// <summary>Reserves the memory for decoding the next record, and some more.</summary>
     /// <returns>False if the chunk is full.</returns>
-    private bool TryReserve(int recordBytes)
+    private bool TryReserveMemory(int recordBytes)
     {
         var chunkBytes = _irregularBytes;
-        foreach (var builder in _boxed)
+        foreach (var builder in _objectBuilders)
         {
             chunkBytes += builder.Bytes;
         }
 
         IsFull = chunkBytes > _maxBytes;
         _creditBytes = IsFull ? 0 : Math.Min(MaxCreditBytes, _maxBytes >> 5);
-        _memory.Fit(_bufferBytes + chunkBytes + (_growth * (_creditBytes + recordBytes)));
+        _memory.EnsureReserved(_bufferBytes + chunkBytes + (_growth * (_creditBytes + recordBytes)));
         return !IsFull;
     }
 
@@ -214,19 +214,19 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
             return true;
         }
 
-        if (ReferenceEquals(_plainKey, SqlType.String))
+        if (ReferenceEquals(_kafkaKeyType, SqlType.String))
         {
             builder?.SetText(_count, bytes, length);
             return true;
         }
 
-        if (ReferenceEquals(_plainKey, SqlType.Integer) && length == sizeof(int))
+        if (ReferenceEquals(_kafkaKeyType, SqlType.Integer) && length == sizeof(int))
         {
             builder?.Codes[_count] = BinaryPrimitives.ReadInt32BigEndian(bytes);
             return true;
         }
 
-        return TryRead(_keys, bytes[..length], 0);
+        return TryReadColumns(_keyFormat, bytes[..length], 0);
     }
 
     /// <summary>Tries the fast JSON scanner, and falls back to the format's own reader.</summary>
@@ -234,18 +234,18 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool TryReadValue(ReadOnlySpan<byte> bytes, int length)
     {
-        if (_json is not null && _json.TryRead(bytes, length, _count))
+        if (_json is not null && _json.TryReadRecord(bytes, length, _count))
         {
             return true;
         }
 
-        return TryRead(_values, bytes[..length], _source.Keys.Count);
+        return TryReadColumns(_valueFormat, bytes[..length], _source.Keys.Count);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool HasValidRowTime() => _timeColumn is null || _timeColumn.Codes[_count] is >= 0 and <= MaxTimeMs;
 
-    private bool TryRead(RowFormat format, ReadOnlySpan<byte> bytes, int firstSlot)
+    private bool TryReadColumns(RowFormat format, ReadOnlySpan<byte> bytes, int firstSlot)
     {
         object?[] values;
         try
@@ -258,7 +258,7 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
             return false;
         }
 
-        var columns = format == _keys ? _source.Keys : _source.Values;
+        var columns = format == _keyFormat ? _source.Keys : _source.Values;
         for (var i = 0; i < columns.Count; i++)
         {
             if (_builders[firstSlot + i] is { } builder && !builder.TrySet(_count, values[i]))

@@ -10,8 +10,8 @@ namespace Milena.Sql.Columns;
 /// <param name="slots">The columns that the chunks must have. None for a source with its own decoder, which has a row for each record.</param>
 internal sealed class ChunkScan(Source source, int[] slots, ScanPlan plan, ILogReader logs, IDialect dialect, Run run)
 {
-    private readonly long _began = Stopwatch.GetTimestamp();
-    private readonly Dictionary<int, ColumnCache.Log> _cached = OpenCachedLogs(source, plan, logs);
+    private readonly long _startedAt = Stopwatch.GetTimestamp();
+    private readonly Dictionary<int, ColumnCache.Log> _cachedLogs = OpenCachedLogs(source, plan, logs);
 
     /// <summary>Reads the part of one reader.</summary>
     public async IAsyncEnumerable<Chunk> ReadAsync(List<OffsetSpan> spans, [EnumeratorCancellation] CancellationToken cancellation)
@@ -31,7 +31,7 @@ internal sealed class ChunkScan(Source source, int[] slots, ScanPlan plan, ILogR
                 cancellation.ThrowIfCancellationRequested();
                 var end = Math.Min(AlignToChunk(from) + plan.ChunkLength, span.EndOffset);
                 var isWholeChunk = end - from == plan.ChunkLength;
-                var log = isWholeChunk ? _cached.GetValueOrDefault(span.Partition) : null;
+                var log = isWholeChunk ? _cachedLogs.GetValueOrDefault(span.Partition) : null;
                 if (log is not null && logs.Cache.Find(log, from) is { } cachedChunk && HasNeededColumns(cachedChunk))
                 {
                     yield return cachedChunk;
@@ -65,7 +65,7 @@ internal sealed class ChunkScan(Source source, int[] slots, ScanPlan plan, ILogR
                 var chunk = decoder.Take();
                 if (log is not null)
                 {
-                    logs.Cache.Add(log, chunk, _began);
+                    logs.Cache.Add(log, chunk, _startedAt);
                 }
 
                 yield return chunk;

@@ -11,13 +11,13 @@ internal sealed class ColumnBuilder(Layout layout, int capacity)
     /// <summary>After so many probes, a text is added to the dictionary again. This bounds the cost of collisions.</summary>
     private const int MaxProbes = 4;
 
-    private const ulong LongText = 0xFFUL << 56;
+    private const ulong HashedTextTag = 0xFFUL << 56;
     private const ulong FibonacciMultiplier = 0x9E37_79B9_7F4A_7C15;
 
     private readonly List<object> _dictionary = [];
 
     /// <summary>Finds the texts of the dictionary by their UTF-8. The key of an empty slot is 0.</summary>
-    private readonly (ulong Key, int Code)[] _texts =
+    private readonly (ulong Key, int Code)[] _textSlots =
         new (ulong, int)[layout.Kind == ValueKind.Object ? BitOperations.RoundUpToPowerOf2((uint)capacity) : 0];
 
     public long[] Codes { get; } = new long[capacity];
@@ -36,7 +36,7 @@ internal sealed class ColumnBuilder(Layout layout, int capacity)
 
         if (layout.Kind == ValueKind.Object)
         {
-            Codes[row] = Add(value);
+            Codes[row] = AddToDictionary(value);
             return true;
         }
 
@@ -51,16 +51,16 @@ internal sealed class ColumnBuilder(Layout layout, int capacity)
         var firstSlot = (int)((key * FibonacciMultiplier) >> 40);
         for (var probe = 0; probe < MaxProbes; probe++)
         {
-            ref var slot = ref _texts[(firstSlot + probe) & (_texts.Length - 1)];
+            ref var slot = ref _textSlots[(firstSlot + probe) & (_textSlots.Length - 1)];
             if (slot.Key == 0)
             {
-                slot = (key, Add(Encoding.UTF8.GetString(bytes[..length])));
+                slot = (key, AddToDictionary(Encoding.UTF8.GetString(bytes[..length])));
             }
             else if (slot.Key != key)
             {
                 continue;
             }
-            else if (key >= LongText && !AreEqual(bytes[..length], (string)_dictionary[slot.Code]))
+            else if (key >= HashedTextTag && !AreEqual(bytes[..length], (string)_dictionary[slot.Code]))
             {
                 // Another text has the same hash.
                 continue;
@@ -70,7 +70,7 @@ internal sealed class ColumnBuilder(Layout layout, int capacity)
             return;
         }
 
-        Codes[row] = Add(Encoding.UTF8.GetString(bytes[..length]));
+        Codes[row] = AddToDictionary(Encoding.UTF8.GetString(bytes[..length]));
     }
 
     /// <summary>Packs the first rows, and resets the builder.</summary>
@@ -79,7 +79,7 @@ internal sealed class ColumnBuilder(Layout layout, int capacity)
         var dictionary = layout.Kind == ValueKind.Object ? _dictionary.ToArray() : null;
         var column = new PackedColumn(new ColumnVector(layout, Codes, dictionary), count);
         _dictionary.Clear();
-        Array.Clear(_texts);
+        Array.Clear(_textSlots);
         Bytes = 0;
         return column;
     }
@@ -100,12 +100,12 @@ internal sealed class ColumnBuilder(Layout layout, int capacity)
             return (BinaryPrimitives.ReadUInt64LittleEndian(bytes) & textMask) | ((ulong)(length + 1) << 56);
         }
 
-        return LongText | HashOf(bytes[..length]);
+        return HashedTextTag | ComputeHash(bytes[..length]);
     }
 
     private static bool AreEqual(ReadOnlySpan<byte> utf8, string text) => Ascii.Equals(utf8, text) || Encoding.UTF8.GetString(utf8) == text;
 
-    private static uint HashOf(ReadOnlySpan<byte> bytes)
+    private static uint ComputeHash(ReadOnlySpan<byte> bytes)
     {
         var hash = (uint)bytes.Length;
         if (bytes.Length < sizeof(ulong))
@@ -121,7 +121,7 @@ internal sealed class ColumnBuilder(Layout layout, int capacity)
         return BitOperations.Crc32C(hash, BinaryPrimitives.ReadUInt64LittleEndian(bytes[^sizeof(ulong)..]));
     }
 
-    private int Add(object value)
+    private int AddToDictionary(object value)
     {
         Bytes += Sizes.Of(value);
         _dictionary.Add(value);

@@ -37,7 +37,7 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
             {
                 if (log is not null)
                 {
-                    Close(log);
+                    CloseLog(log);
                 }
 
                 log = new Log(definition, source.Topic, span.Partition, version);
@@ -49,7 +49,7 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
             {
                 if (offset >= span.FromOffset && offset < span.EndOffset)
                 {
-                    Touch(node);
+                    MarkAsUsed(node);
                 }
             }
 
@@ -82,12 +82,12 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
             var earlier = log.Chunks.GetValueOrDefault(chunk.FromOffset);
             if (earlier is not null)
             {
-                chunk = chunk.With(earlier.Value.Chunk);
+                chunk = chunk.MergeColumns(earlier.Value.Chunk);
             }
 
             var bytes = chunk.Bytes;
             var addedBytes = Math.Max(0, bytes - (earlier?.Value.Bytes ?? 0));
-            while (!Fits(addedBytes) && _entries.First is { } oldest)
+            while (!HasRoomFor(addedBytes) && _entries.First is { } oldest)
             {
                 var isInUse = oldest == earlier || oldest.Value.UsedAt >= scanStartedAt;
                 if (isInUse)
@@ -95,17 +95,17 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
                     break;
                 }
 
-                Remove(oldest);
+                EvictEntry(oldest);
             }
 
-            if (!Fits(addedBytes))
+            if (!HasRoomFor(addedBytes))
             {
                 return;
             }
 
             if (earlier is not null)
             {
-                Remove(earlier);
+                EvictEntry(earlier);
             }
 
             if (_reservation.TryGrow(bytes))
@@ -131,7 +131,7 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
         {
             while (_entries.First is { } oldest && Stopwatch.GetElapsedTime(oldest.Value.UsedAt) >= idle)
             {
-                Remove(oldest);
+                EvictEntry(oldest);
             }
 
             CloseLogs(log => log.Chunks.Count == 0 && Stopwatch.GetElapsedTime(log.OpenedAt) >= idle);
@@ -143,7 +143,7 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
     {
         lock (_gate)
         {
-            _logs.Values.ToList().ForEach(Close);
+            _logs.Values.ToList().ForEach(CloseLog);
             Caches.Unregister(memory, this);
         }
     }
@@ -155,16 +155,16 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
     }
 
     /// <summary>Like buffers, the cache leaves half of the budget to statements and requests.</summary>
-    private bool Fits(long bytes) => bytes <= Math.Min(maxBytes - Bytes, memory.SpareBufferBytes);
+    private bool HasRoomFor(long bytes) => bytes <= Math.Min(maxBytes - Bytes, memory.SpareBufferBytes);
 
-    private void Touch(LinkedListNode<Entry> node)
+    private void MarkAsUsed(LinkedListNode<Entry> node)
     {
         node.ValueRef.UsedAt = Stopwatch.GetTimestamp();
         _entries.Remove(node);
         _entries.AddLast(node);
     }
 
-    private void Remove(LinkedListNode<Entry> node)
+    private void EvictEntry(LinkedListNode<Entry> node)
     {
         _entries.Remove(node);
         node.Value.Log.Chunks.Remove(node.Value.Chunk.FromOffset);
@@ -175,13 +175,13 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
     {
         foreach (var log in _logs.Values.Where(shouldClose).ToList())
         {
-            Close(log);
+            CloseLog(log);
         }
     }
 
-    private void Close(Log log)
+    private void CloseLog(Log log)
     {
-        log.Chunks.Values.ToList().ForEach(Remove);
+        log.Chunks.Values.ToList().ForEach(EvictEntry);
         log.IsClosed = true;
         _logs.Remove((log.Definition?.Name, log.Topic, log.Partition));
     }

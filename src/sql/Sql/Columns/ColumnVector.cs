@@ -85,10 +85,10 @@ internal sealed class Scratch(MemoryAccount memory) : IDisposable
 
     /// <summary>Counts boxed values that were computed for the current batch.</summary>
     /// <exception cref="SqlException">The budget lacks the bytes.</exception>
-    public void Count(long bytes)
+    public void ReserveValueBytes(long bytes)
     {
         _valueBytes += bytes;
-        _values.Fit(_valueBytes);
+        _values.EnsureReserved(_valueBytes);
     }
 
     /// <summary>Takes back the buffers that were rented since <see cref="Used"/> had a value, except for one.</summary>

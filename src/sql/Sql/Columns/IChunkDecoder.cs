@@ -51,7 +51,7 @@ internal sealed class RecordCounter : IChunkDecoder
         {
             if (!RecordPlaces.TryRead(records.Span, position, out var record))
             {
-                throw batch.Malformed();
+                throw batch.CreateMalformedError();
             }
 
             var offset = header.BaseOffset + record.OffsetDelta;

@@ -34,5 +34,5 @@ internal sealed record ScanPlan(List<List<OffsetSpan>> Parts, int ChunkLength, I
 /// <param name="NextOffset">All records below this offset were returned.</param>
 internal readonly record struct StoredBatch(RecordBatchHeader Header, ReadOnlyMemory<byte> Records, long NextOffset)
 {
-    public InvalidDataException Malformed() => new($"A record in the batch at offset {Header.BaseOffset} is malformed.");
+    public InvalidDataException CreateMalformedError() => new($"A record in the batch at offset {Header.BaseOffset} is malformed.");
 }

@@ -15,9 +15,9 @@ internal sealed class JoinTable
     private const int RowsPerPiece = 1024, BytesPerPiece = 256 << 10;
 
     private readonly ColumnVector?[] _columns;
-    private readonly KeyTable[] _tables;
-    private readonly int[] _first;
-    private readonly int[] _next;
+    private readonly KeyTable[] _keyTables;
+    private readonly int[] _firstRowByKey;
+    private readonly int[] _nextRowInChain;
     private readonly int _count;
 
     /// <param name="pieces">From <see cref="CollectAsync"/>.</param>
@@ -25,16 +25,16 @@ internal sealed class JoinTable
     {
         using var scratch = new Scratch(run.Memory);
         _count = pieces.Sum(piece => piece.Count);
-        _tables = Array.ConvertAll(keys, _ => new KeyTable(held));
-        Array.ForEach(_tables, table => table.EnsureCapacity(_count));
+        _keyTables = Array.ConvertAll(keys, _ => new KeyTable(held));
+        Array.ForEach(_keyTables, table => table.EnsureCapacity(_count));
         held.Grow(2L * sizeof(int) * _count);
-        _first = new int[_count];
-        _next = new int[_count];
-        IsIndexed = TryIndex(pieces, keys, scratch, run.Cancellation);
-        _columns = [.. Enumerable.Range(0, width).Select(column => Concatenate(pieces, column, held, scratch))];
+        _firstRowByKey = new int[_count];
+        _nextRowInChain = new int[_count];
+        IsIndexed = TryBuildIndex(pieces, keys, scratch, run.Cancellation);
+        _columns = [.. Enumerable.Range(0, width).Select(column => ConcatenateColumn(pieces, column, held, scratch))];
     }
 
-    /// <summary>False if the keys need the row path. Only <see cref="Rows"/> works then.</summary>
+    /// <summary>False if the keys need the row path. Only <see cref="EnumerateRows"/> works then.</summary>
     public bool IsIndexed { get; }
 
     /// <summary>Reads one part of the build side into memory.</summary>
@@ -85,7 +85,7 @@ internal sealed class JoinTable
             {
                 if (batch.Columns[i] is { } vector)
                 {
-                    packed[i] = new PackedColumn(WithoutUnused(vector, batch), batch.Count);
+                    packed[i] = new PackedColumn(CompactDictionary(vector, batch), batch.Count);
                 }
             }
 
@@ -94,13 +94,13 @@ internal sealed class JoinTable
         }
     }
 
-    public IEnumerable<object?[]> Rows() => Enumerable.Range(0, _count).Select(row => Array.ConvertAll(_columns, column => column?[row]));
+    public IEnumerable<object?[]> EnumerateRows() => Enumerable.Range(0, _count).Select(row => Array.ConvertAll(_columns, column => column?[row]));
 
     /// <returns>For each row of a batch, its first match or -1; null if the batch must take the row path.</returns>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public long[]? Find(ColumnBatch batch, VectorFunction[] keys)
+    public long[]? FindFirstMatches(ColumnBatch batch, VectorFunction[] keys)
     {
-        if (!IsIndexed || Evaluate(keys, batch) is not { } values)
+        if (!IsIndexed || TryEvaluateKeys(keys, batch) is not { } values)
         {
             return null;
         }
@@ -108,19 +108,19 @@ internal sealed class JoinTable
         var ids = RentZeroedIds(batch);
         for (var i = 0; i < values.Length; i++)
         {
-            _tables[i].Find(values[i], batch, ids);
+            _keyTables[i].Find(values[i], batch, ids);
         }
 
         foreach (ref var id in ids.AsSpan(0, batch.Count))
         {
-            id = id < 0 ? -1 : _first[id];
+            id = id < 0 ? -1 : _firstRowByKey[id];
         }
 
         return ids;
     }
 
     /// <summary>Joins the rows of a probe batch with their matches.</summary>
-    /// <param name="matches">From <see cref="Find"/>.</param>
+    /// <param name="matches">From <see cref="FindFirstMatches"/>.</param>
     /// <param name="keepsAll">Whether a row without a match is joined with nulls.</param>
     /// <param name="scratch">For the results.</param>
     public IEnumerable<ColumnBatch> Join(ColumnBatch batch, long[] matches, bool isLeft, bool keepsAll, Scratch scratch)
@@ -132,18 +132,18 @@ internal sealed class JoinTable
             var capacity = Math.Max(batch.Count, Math.Min(_count, ColumnBatch.MaxCount));
             var probeRows = scratch.Rent(capacity);
             var buildRows = scratch.Rent(capacity);
-            var count = Pair(matches.AsSpan(0, batch.Count), ref row, keepsAll, probeRows.AsSpan(0, capacity), buildRows);
+            var count = CollectRowPairs(matches.AsSpan(0, batch.Count), ref row, keepsAll, probeRows.AsSpan(0, capacity), buildRows);
             if (count > 0)
             {
-                var probeColumns = batch.Columns.Select(column => Gather(column, probeRows, count, scratch));
-                var buildColumns = _columns.Select(column => Gather(column, buildRows, count, scratch));
+                var probeColumns = batch.Columns.Select(column => GatherRows(column, probeRows, count, scratch));
+                var buildColumns = _columns.Select(column => GatherRows(column, buildRows, count, scratch));
                 ColumnVector?[] columns = isLeft ? [.. buildColumns, .. probeColumns] : [.. probeColumns, .. buildColumns];
                 yield return new ColumnBatch(columns, count, scratch);
             }
         }
     }
 
-    private static ColumnVector? Gather(ColumnVector? column, long[] rows, int count, Scratch scratch)
+    private static ColumnVector? GatherRows(ColumnVector? column, long[] rows, int count, Scratch scratch)
     {
         if (column is null)
         {
@@ -172,7 +172,7 @@ internal sealed class JoinTable
     }
 
     /// <summary>Drops the dictionary entries of rows that a filter has removed.</summary>
-    private static ColumnVector WithoutUnused(ColumnVector column, ColumnBatch batch)
+    private static ColumnVector CompactDictionary(ColumnVector column, ColumnBatch batch)
     {
         if (column.Dictionary is not { } fullDictionary)
         {
@@ -199,7 +199,7 @@ internal sealed class JoinTable
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private int Pair(Span<long> matches, ref int row, bool keepsAll, Span<long> probeRows, long[] buildRows)
+    private int CollectRowPairs(Span<long> matches, ref int row, bool keepsAll, Span<long> probeRows, long[] buildRows)
     {
         var count = 0;
         while (row < matches.Length && count < probeRows.Length)
@@ -213,7 +213,7 @@ internal sealed class JoinTable
             }
 
             // Stay on this probe row until its chain of matches ends.
-            matches[row] = match < 0 ? -1 : _next[match];
+            matches[row] = match < 0 ? -1 : _nextRowInChain[match];
             row += matches[row] < 0 ? 1 : 0;
         }
 
@@ -221,14 +221,14 @@ internal sealed class JoinTable
     }
 
     /// <returns>Null if the keys need the row path.</returns>
-    private ColumnVector[]? Evaluate(VectorFunction[] keys, ColumnBatch batch)
+    private ColumnVector[]? TryEvaluateKeys(VectorFunction[] keys, ColumnBatch batch)
     {
         if (BatchSteps.Evaluate(keys, batch) is not { } values)
         {
             return null;
         }
 
-        foreach (var (column, table) in values.Zip(_tables))
+        foreach (var (column, table) in values.Zip(_keyTables))
         {
             if (!table.Accepts(column))
             {
@@ -247,10 +247,10 @@ internal sealed class JoinTable
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private bool TryIndex(List<Piece> pieces, VectorFunction[] keys, Scratch scratch, CancellationToken cancellation)
+    private bool TryBuildIndex(List<Piece> pieces, VectorFunction[] keys, Scratch scratch, CancellationToken cancellation)
     {
         // From the last row to the first, so that each row is put before the later ones of its chain.
-        Array.Fill(_first, -1);
+        Array.Fill(_firstRowByKey, -1);
         var end = _count;
         foreach (var piece in Enumerable.Reverse(pieces))
         {
@@ -258,7 +258,7 @@ internal sealed class JoinTable
             scratch.Reset();
             var columns = Array.ConvertAll(piece.Columns, column => column?.Unpack(0, piece.Count, scratch));
             var batch = new ColumnBatch(columns, piece.Count, scratch);
-            if (Evaluate(keys, batch) is not { } values)
+            if (TryEvaluateKeys(keys, batch) is not { } values)
             {
                 return false;
             }
@@ -266,21 +266,21 @@ internal sealed class JoinTable
             var ids = RentZeroedIds(batch);
             for (var i = 0; i < values.Length; i++)
             {
-                _tables[i].Add(values[i], batch, ids);
+                _keyTables[i].Add(values[i], batch, ids);
             }
 
             for (var row = piece.Count - 1; row >= 0; row--)
             {
                 end--;
-                _next[end] = _first[ids[row]];
-                _first[ids[row]] = end;
+                _nextRowInChain[end] = _firstRowByKey[ids[row]];
+                _firstRowByKey[ids[row]] = end;
             }
         }
 
         return true;
     }
 
-    private ColumnVector? Concatenate(List<Piece> pieces, int column, Run.Holding held, Scratch scratch)
+    private ColumnVector? ConcatenateColumn(List<Piece> pieces, int column, Run.Holding held, Scratch scratch)
     {
         var layouts = pieces.Select(piece => piece.Columns[column]?.Layout).OfType<Layout>().Distinct().ToList();
         if (layouts.Count == 0)

@@ -18,7 +18,7 @@ namespace Milena.Sql.Columns;
 internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[] builders)
 {
     /// <summary>A step begins within the record, and loads less than so many bytes from there. Loops check the record's end too.</summary>
-    private const int Slack = 128;
+    private const int PaddingBytes = 128;
     private const int MaxShapes = 8;
 
     /// <summary>Learning takes longer than the general reader. After the first few shapes, only one in so many unknown records is learned.</summary>
@@ -33,20 +33,20 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
 
     /// <summary>The learned shapes. Each match moves a shape one place towards the front.</summary>
     private readonly List<JsonShape> _shapes = [];
-    private int _credit = MaxShapes * MissesPerShape;
+    private int _learningCredit = MaxShapes * MissesPerShape;
     private byte[] _padded = [];
 
     /// <param name="bytes">Begins with the record's value. More bytes may follow.</param>
     /// <returns>False if the general reader must read the record. Some columns of the row may be set then.</returns>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public bool TryRead(ReadOnlySpan<byte> bytes, int length, int row)
+    public bool TryReadRecord(ReadOnlySpan<byte> bytes, int length, int row)
     {
-        if (bytes.Length - length < Slack)
+        if (bytes.Length - length < PaddingBytes)
         {
-            bytes = Pad(bytes[..length]);
+            bytes = CopyWithPadding(bytes[..length]);
         }
 
-        if (_shapes.Count > 0 && TryRead(_shapes[0], bytes, length, row))
+        if (_shapes.Count > 0 && TryReadWithShape(_shapes[0], bytes, length, row))
         {
             return true;
         }
@@ -55,7 +55,7 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private static bool TryRead(JsonShape shape, ReadOnlySpan<byte> bytes, int length, int row)
+    private static bool TryReadWithShape(JsonShape shape, ReadOnlySpan<byte> bytes, int length, int row)
     {
         ref var first = ref MemoryMarshal.GetReference(bytes);
         var at = 0;
@@ -63,14 +63,14 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
         {
             if (step.IsSkippable)
             {
-                (step, at) = Skip(step, ref first, at, length);
+                (step, at) = SkipUnneededValues(step, ref first, at, length);
                 if (step is null)
                 {
                     break;
                 }
             }
 
-            if (!HasText(ref first, at, length, step))
+            if (!HasExpectedText(ref first, at, length, step))
             {
                 return false;
             }
@@ -86,7 +86,7 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
                 JsonValue.Boolean => ReadBoolean(bytes, at, step.Builder, row),
                 _ => Declined,
             };
-            at = end >= 0 ? end : ReadOther(bytes[..length], at, step, row);
+            at = end >= 0 ? end : ReadWithGeneralReader(bytes[..length], at, step, row);
         }
 
         foreach (var builder in shape.Missing)
@@ -101,9 +101,9 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
     /// <remarks>It makes no call and builds no value, so its variables stay in registers.</remarks>
     /// <returns>The first step that was not skipped, and its position. The step is null after the last.</returns>
     [MethodImpl(MethodImplOptions.AggressiveOptimization | MethodImplOptions.NoInlining)]
-    private static (JsonStep? Step, int At) Skip(JsonStep? step, ref byte first, int at, int length)
+    private static (JsonStep? Step, int At) SkipUnneededValues(JsonStep? step, ref byte first, int at, int length)
     {
-        for (; step is { IsSkippable: true } && HasText(ref first, at, length, step); step = step.Next)
+        for (; step is { IsSkippable: true } && HasExpectedText(ref first, at, length, step); step = step.Next)
         {
             var end = at + step.Length;
             if (step.Value == JsonValue.Text)
@@ -113,7 +113,7 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
                     break;
                 }
 
-                end = FindStop(ref first, end + 1, length);
+                end = FindSpecialByte(ref first, end + 1, length);
                 if (end >= length || ByteAt(ref first, end) != '"')
                 {
                     break;
@@ -123,7 +123,7 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
             }
             else if (step.Value != JsonValue.None)
             {
-                var nonDigits = NonDigits(ref first, end);
+                var nonDigits = GetNonDigitMask(ref first, end);
                 var digits = BitOperations.TrailingZeroCount(nonDigits);
                 // The unsigned comparison also rejects a count of 0.
                 if ((uint)(digits - 1) >= step.PlainDigits)
@@ -163,16 +163,16 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static bool HasText(ref byte first, int at, int length, JsonStep step) =>
-        (uint)at < (uint)length && (~Vector128.Equals(Load(ref first, at), step.Text).ExtractMostSignificantBits() & step.Mask) == 0;
+    private static bool HasExpectedText(ref byte first, int at, int length, JsonStep step) =>
+        (uint)at < (uint)length && (~Vector128.Equals(LoadVector(ref first, at), step.Text).ExtractMostSignificantBits() & step.Mask) == 0;
 
     /// <returns>The position of the next quote, backslash, control character or byte beyond ASCII; at least the length if there is none.</returns>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static int FindStop(ref byte first, int at, int length)
+    private static int FindSpecialByte(ref byte first, int at, int length)
     {
         while (true)
         {
-            var next = Load(ref first, at);
+            var next = LoadVector(ref first, at);
             var quotes = Vector128.Equals(next, Vector128.Create((byte)'"'));
             var backslashes = Vector128.Equals(next, Vector128.Create((byte)'\\'));
             // As signed numbers, the bytes beyond ASCII are below the space too.
@@ -188,24 +188,24 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static Vector128<byte> Load(ref byte first, int at) => Vector128.LoadUnsafe(ref first, (uint)at);
+    private static Vector128<byte> LoadVector(ref byte first, int at) => Vector128.LoadUnsafe(ref first, (uint)at);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static byte ByteAt(ref byte first, int at) => Unsafe.Add(ref first, (uint)at);
 
     /// <summary>A bit for each of 16 bytes that is no digit, and all bits above them.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static uint NonDigits(ref byte first, int at)
+    private static uint GetNonDigitMask(ref byte first, int at)
     {
         // Maps '0' to '9' onto the ten smallest signed bytes, so that one comparison finds them.
-        var shifted = (Load(ref first, at) + Vector128.Create((byte)(128 - '0'))).AsSByte();
+        var shifted = (LoadVector(ref first, at) + Vector128.Create((byte)(128 - '0'))).AsSByte();
         var digits = Vector128.LessThan(shifted, Vector128.Create((sbyte)(10 - 128)));
         return ~digits.ExtractMostSignificantBits();
     }
 
     /// <summary>Whether the digits before a point are valid JSON, and were counted to their end.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static bool IsWhole(ref byte first, int at, int digits) =>
+    private static bool IsValidIntegerPart(ref byte first, int at, int digits) =>
         (uint)(digits - 1) < VectorBytes - 1 && ((ByteAt(ref first, at) != '0') | (digits == 1));
 
     /// <summary>Whether a number ends with this byte. Which bytes may follow a value is for the next step to check.</summary>
@@ -214,21 +214,21 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
 
     /// <param name="digits">1 to 16.</param>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static long Parse(ref byte first, int at, int digits)
+    private static long ParseDigits(ref byte first, int at, int digits)
     {
         if (digits <= 8)
         {
-            return ParseEight(ref first, at, digits);
+            return ParseUpToEightDigits(ref first, at, digits);
         }
 
-        var high = ParseEight(ref first, at, digits - 8);
-        var low = ParseEight(ref first, at + digits - 8, 8);
+        var high = ParseUpToEightDigits(ref first, at, digits - 8);
+        var low = ParseUpToEightDigits(ref first, at + digits - 8, 8);
         return (high * 100_000_000) + low;
     }
 
     /// <summary>Adds neighbouring digits, then pairs, then groups of four. The shift drops the bytes after the number, and brings in zeros.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static long ParseEight(ref byte first, int at, int digits)
+    private static long ParseUpToEightDigits(ref byte first, int at, int digits)
     {
         var word = BinaryPrimitives.ReadUInt64LittleEndian(MemoryMarshal.CreateReadOnlySpan(ref Unsafe.Add(ref first, (uint)at), sizeof(ulong)));
         word = (word << (64 - (8 * digits))) & 0x0F0F_0F0F_0F0F_0F0F;
@@ -248,13 +248,13 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
             at++;
         }
 
-        var digits = BitOperations.TrailingZeroCount(NonDigits(ref first, at));
-        if (!IsWhole(ref first, at, digits) || digits > step.WholeDigits || !EndsNumber(ByteAt(ref first, at + digits)))
+        var digits = BitOperations.TrailingZeroCount(GetNonDigitMask(ref first, at));
+        if (!IsValidIntegerPart(ref first, at, digits) || digits > step.WholeDigits || !EndsNumber(ByteAt(ref first, at + digits)))
         {
             return Declined;
         }
 
-        step.Builder?.Codes[row] = sign * Parse(ref first, at, digits);
+        step.Builder?.Codes[row] = sign * ParseDigits(ref first, at, digits);
         return at + digits;
     }
 
@@ -268,7 +268,7 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
             at++;
         }
 
-        var nonDigits = NonDigits(ref first, at);
+        var nonDigits = GetNonDigitMask(ref first, at);
         var digits = BitOperations.TrailingZeroCount(nonDigits);
         var length = digits;
         var places = 0;
@@ -282,7 +282,7 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
             }
         }
 
-        if (!IsWhole(ref first, at, digits) || places > step.Scale || !EndsNumber(ByteAt(ref first, at + length)))
+        if (!IsValidIntegerPart(ref first, at, digits) || places > step.Scale || !EndsNumber(ByteAt(ref first, at + length)))
         {
             return Declined;
         }
@@ -299,8 +299,8 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
 
         if (step.Builder is { } builder)
         {
-            var fraction = places == 0 ? 0 : Parse(ref first, at + digits + 1, places) * Layout.Powers[step.Scale - places];
-            var magnitude = (Parse(ref first, at, digits) * Layout.Powers[step.Scale]) + fraction;
+            var fraction = places == 0 ? 0 : ParseDigits(ref first, at + digits + 1, places) * Layout.Powers[step.Scale - places];
+            var magnitude = (ParseDigits(ref first, at, digits) * Layout.Powers[step.Scale]) + fraction;
             builder.Codes[row] = sign * magnitude;
 
             if (sign < 0 && magnitude == 0)
@@ -319,15 +319,15 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
         ref var first = ref MemoryMarshal.GetReference(bytes);
         var isNegative = bytes[start] == '-';
         var at = isNegative ? start + 1 : start;
-        var digits = BitOperations.TrailingZeroCount(NonDigits(ref first, at));
+        var digits = BitOperations.TrailingZeroCount(GetNonDigitMask(ref first, at));
         var end = at + digits;
         var places = 0;
         if (bytes[end] == '.')
         {
-            places = BitOperations.TrailingZeroCount(NonDigits(ref first, end + 1));
+            places = BitOperations.TrailingZeroCount(GetNonDigitMask(ref first, end + 1));
             if (places == VectorBytes)
             {
-                places += BitOperations.TrailingZeroCount(NonDigits(ref first, end + 1 + VectorBytes));
+                places += BitOperations.TrailingZeroCount(GetNonDigitMask(ref first, end + 1 + VectorBytes));
             }
 
             // The fraction is empty, or may continue beyond both vectors.
@@ -339,7 +339,7 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
             end += places + 1;
         }
 
-        if (!IsWhole(ref first, at, digits) || !EndsNumber(bytes[end]))
+        if (!IsValidIntegerPart(ref first, at, digits) || !EndsNumber(bytes[end]))
         {
             return Declined;
         }
@@ -356,12 +356,12 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
         }
         else
         {
-            var fraction = places == 0 ? 0 : Parse(ref first, end - places, places);
-            var unscaled = (Parse(ref first, at, digits) * Layout.Powers[places]) + fraction;
+            var fraction = places == 0 ? 0 : ParseDigits(ref first, end - places, places);
+            var unscaled = (ParseDigits(ref first, at, digits) * Layout.Powers[places]) + fraction;
             magnitude = unscaled / (double)Layout.Powers[places];
         }
 
-        builder.Codes[row] = Layout.CodeOf(isNegative ? -magnitude : magnitude);
+        builder.Codes[row] = Layout.EncodeDouble(isNegative ? -magnitude : magnitude);
         return builder.Codes[row] == Layout.Null ? Declined : end;
     }
 
@@ -375,7 +375,7 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
         }
 
         at++;
-        var end = FindStop(ref first, at, length);
+        var end = FindSpecialByte(ref first, at, length);
         if (end >= length)
         {
             return Declined;
@@ -426,7 +426,7 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
     }
 
     /// <summary>Reads null, and with the general reader any other value.</summary>
-    private static int ReadOther(ReadOnlySpan<byte> json, int at, JsonStep step, int row)
+    private static int ReadWithGeneralReader(ReadOnlySpan<byte> json, int at, JsonStep step, int row)
     {
         var rest = json[Math.Min(at, json.Length)..];
         if (rest.StartsWith("null"u8))
@@ -469,11 +469,11 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
         }
     }
 
-    private ReadOnlySpan<byte> Pad(ReadOnlySpan<byte> json)
+    private ReadOnlySpan<byte> CopyWithPadding(ReadOnlySpan<byte> json)
     {
-        if (_padded.Length < json.Length + Slack)
+        if (_padded.Length < json.Length + PaddingBytes)
         {
-            _padded = new byte[json.Length + (2 * Slack)];
+            _padded = new byte[json.Length + (2 * PaddingBytes)];
         }
 
         json.CopyTo(_padded);
@@ -484,21 +484,21 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
     {
         for (var index = 1; index < _shapes.Count; index++)
         {
-            if (TryRead(_shapes[index], bytes, length, row))
+            if (TryReadWithShape(_shapes[index], bytes, length, row))
             {
                 (_shapes[index - 1], _shapes[index]) = (_shapes[index], _shapes[index - 1]);
                 return true;
             }
         }
 
-        _credit++;
-        if (_credit < MissesPerShape)
+        _learningCredit++;
+        if (_learningCredit < MissesPerShape)
         {
             return false;
         }
 
-        _credit -= MissesPerShape;
-        if (JsonShape.Learn(bytes[..length], columns, builders) is not { } shape || !TryRead(shape, bytes, length, row))
+        _learningCredit -= MissesPerShape;
+        if (JsonShape.Learn(bytes[..length], columns, builders) is not { } shape || !TryReadWithShape(shape, bytes, length, row))
         {
             return false;
         }

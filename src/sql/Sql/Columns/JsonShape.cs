@@ -52,7 +52,7 @@ internal sealed class JsonStep
     public byte Follower;
 
     /// <summary>Completes the step, once its value is known.</summary>
-    public void Precede(JsonStep? next)
+    public void LinkTo(JsonStep? next)
     {
         const int maxDigits = 15;
         Next = next;
@@ -76,7 +76,7 @@ internal sealed record JsonShape(JsonStep First, ColumnBuilder[] Missing)
     {
         try
         {
-            return Read(json, [.. columns], builders);
+            return ReadShape(json, [.. columns], builders);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
@@ -85,7 +85,7 @@ internal sealed record JsonShape(JsonStep First, ColumnBuilder[] Missing)
         }
     }
 
-    private static JsonShape? Read(ReadOnlySpan<byte> json, List<Column> columns, ColumnBuilder?[] builders)
+    private static JsonShape? ReadShape(ReadOnlySpan<byte> json, List<Column> columns, ColumnBuilder?[] builders)
     {
         var reader = new Utf8JsonReader(json);
         if (!reader.Read() || reader.TokenType != JsonTokenType.StartObject)
@@ -118,7 +118,7 @@ internal sealed record JsonShape(JsonStep First, ColumnBuilder[] Missing)
                 step.Builder = builders[column];
             }
 
-            (step.Value, step.WholeDigits, step.Scale) = ValueOf(step.Type, reader.TokenType);
+            (step.Value, step.WholeDigits, step.Scale) = ChooseValueReader(step.Type, reader.TokenType);
             reader.Skip();
             end = (int)reader.BytesConsumed;
         }
@@ -131,7 +131,7 @@ internal sealed record JsonShape(JsonStep First, ColumnBuilder[] Missing)
 
         for (var index = 0; index < steps.Count; index++)
         {
-            steps[index].Precede(steps.ElementAtOrDefault(index + 1));
+            steps[index].LinkTo(steps.ElementAtOrDefault(index + 1));
         }
 
         return new JsonShape(steps[0], [.. builders.Where((_, column) => !foundColumns.Contains(column)).OfType<ColumnBuilder>()]);
@@ -164,7 +164,7 @@ internal sealed record JsonShape(JsonStep First, ColumnBuilder[] Missing)
         return text.IsEmpty;
     }
 
-    private static (JsonValue Value, int WholeDigits, int Scale) ValueOf(SqlType? type, JsonTokenType token) => type switch
+    private static (JsonValue Value, int WholeDigits, int Scale) ChooseValueReader(SqlType? type, JsonTokenType token) => type switch
     {
         null when token == JsonTokenType.Number => (JsonValue.Double, Layout.MaxDigits, 0),
         null when token is JsonTokenType.True or JsonTokenType.False => (JsonValue.Boolean, 0, 0),

@@ -19,7 +19,7 @@ internal static class Kernels
     /// <param name="sign">=, &lt;&gt;, &lt;, &lt;=, &gt; or &gt;=.</param>
     public static ColumnVector? Compare(string sign, ColumnVector left, ColumnVector right, ColumnBatch batch)
     {
-        if (Align(left, right, batch) is not { } aligned)
+        if (AlignLayouts(left, right, batch) is not { } aligned)
         {
             return null;
         }
@@ -49,7 +49,7 @@ internal static class Kernels
         }
 
         // A product adds the scales of its operands. The other operations need equal scales.
-        var operands = sign == '*' ? (left, right) : Align(left, right, batch);
+        var operands = sign == '*' ? (left, right) : AlignLayouts(left, right, batch);
         if (operands is null)
         {
             return null;
@@ -58,8 +58,8 @@ internal static class Kernels
         var (first, second) = operands.Value;
         var scale = sign == '*' ? first.Layout.Scale + second.Layout.Scale : first.Layout.Scale;
         var layout = new Layout(kind, scale);
-        var firstMagnitude = (Int128)Magnitude(first, batch);
-        var secondMagnitude = (Int128)Magnitude(second, batch);
+        var firstMagnitude = (Int128)FindMaxMagnitude(first, batch);
+        var secondMagnitude = (Int128)FindMaxMagnitude(second, batch);
         var result = sign switch
         {
             '+' when firstMagnitude + secondMagnitude <= long.MaxValue => Map<Strict<Sum>>(first, second, layout, batch),
@@ -69,7 +69,7 @@ internal static class Kernels
             '/' or '%' when layout.IsInteger => Divide(sign, first, second, layout, batch),
             _ => null,
         };
-        var overflowsInt32 = result is not null && kind == ValueKind.Int32 && Magnitude(result, batch) > int.MaxValue;
+        var overflowsInt32 = result is not null && kind == ValueKind.Int32 && FindMaxMagnitude(result, batch) > int.MaxValue;
         return overflowsInt32 ? null : result;
     }
 
@@ -100,7 +100,7 @@ internal static class Kernels
                 '*' => x * y,
                 _ => x / y,
             };
-            codes[row] = Layout.CodeOf(result);
+            codes[row] = Layout.EncodeDouble(result);
             if (codes[row] == Layout.Null)
             {
                 // NaN, the infinities and the negative zero have no code.
@@ -114,7 +114,7 @@ internal static class Kernels
     public static ColumnVector? ToDoubles(ColumnVector integers, ColumnBatch batch) =>
         integers.Layout.IsInteger ? Map<Strict<AsDouble>>(integers, integers, new Layout(ValueKind.Double), batch) : null;
 
-    public static ColumnVector? Logic(bool isOr, ColumnVector left, ColumnVector right, ColumnBatch batch)
+    public static ColumnVector? CombineFlags(bool isOr, ColumnVector left, ColumnVector right, ColumnBatch batch)
     {
         if (left.Layout != Layout.Boolean || right.Layout != Layout.Boolean)
         {
@@ -138,10 +138,10 @@ internal static class Kernels
     public static ColumnVector Choose(ColumnVector condition, ColumnVector then, ColumnVector otherwise, ColumnBatch batch)
     {
         var codes = batch.Rent();
-        var result = LanesOf(codes, batch);
-        var flags = LanesOf(condition.Codes, batch);
-        var first = LanesOf(then.Codes, batch);
-        var second = LanesOf(otherwise.Codes, batch);
+        var result = AsLanes(codes, batch);
+        var flags = AsLanes(condition.Codes, batch);
+        var first = AsLanes(then.Codes, batch);
+        var second = AsLanes(otherwise.Codes, batch);
         for (var i = 0; i < result.Length; i++)
         {
             result[i] = Vector.ConditionalSelect(Vector.Equals(flags[i], Lanes.One), first[i], second[i]);
@@ -162,7 +162,7 @@ internal static class Kernels
 
     /// <returns>The smallest and largest codes but null. The first is above the second if there are none.</returns>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public static (long Min, long Max) Range(ReadOnlySpan<long> codes)
+    public static (long Min, long Max) FindRange(ReadOnlySpan<long> codes)
     {
         // The minimum is taken over code - 1: null, which is long.MinValue, then wraps around to the largest number.
         var lows = new Lanes(long.MaxValue);
@@ -191,14 +191,14 @@ internal static class Kernels
         return (low == long.MaxValue ? low : low + 1, high);
     }
 
-    private static long Magnitude(ColumnVector values, ColumnBatch batch)
+    private static long FindMaxMagnitude(ColumnVector values, ColumnBatch batch)
     {
-        var (min, max) = Range(values.Codes.AsSpan(0, batch.Count));
+        var (min, max) = FindRange(values.Codes.AsSpan(0, batch.Count));
         return min <= max ? Math.Max(-min, max) : 0;
     }
 
     /// <summary>Gives two columns codes of the same meaning.</summary>
-    private static (ColumnVector, ColumnVector)? Align(ColumnVector left, ColumnVector right, ColumnBatch batch)
+    private static (ColumnVector, ColumnVector)? AlignLayouts(ColumnVector left, ColumnVector right, ColumnBatch batch)
     {
         if (!left.Layout.IsExact || !right.Layout.IsExact)
         {
@@ -223,12 +223,12 @@ internal static class Kernels
             return values;
         }
 
-        if (Magnitude(values, batch) > long.MaxValue / factor)
+        if (FindMaxMagnitude(values, batch) > long.MaxValue / factor)
         {
             return null;
         }
 
-        return Map<Strict<Product>>(values, batch.Constant(factor, default), new Layout(ValueKind.Decimal, scale), batch);
+        return Map<Strict<Product>>(values, batch.CreateConstant(factor, default), new Layout(ValueKind.Decimal, scale), batch);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
@@ -257,7 +257,7 @@ internal static class Kernels
         return new ColumnVector(layout, codes);
     }
 
-    private static Span<Lanes> LanesOf(long[] codes, ColumnBatch batch) =>
+    private static Span<Lanes> AsLanes(long[] codes, ColumnBatch batch) =>
         MemoryMarshal.Cast<long, Lanes>(codes.AsSpan(0, batch.Count + Lanes.Count - 1));
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
@@ -265,9 +265,9 @@ internal static class Kernels
         where TOperation : struct, IOperation
     {
         var codes = batch.Rent();
-        var result = LanesOf(codes, batch);
-        var first = LanesOf(left.Codes, batch);
-        var second = LanesOf(right.Codes, batch);
+        var result = AsLanes(codes, batch);
+        var first = AsLanes(left.Codes, batch);
+        var second = AsLanes(right.Codes, batch);
         for (var i = 0; i < result.Length; i++)
         {
             result[i] = TOperation.Apply(first[i], second[i]);

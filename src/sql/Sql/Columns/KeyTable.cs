@@ -12,12 +12,12 @@ namespace Milena.Sql.Columns;
 internal sealed class KeyTable(Run.Holding held)
 {
     private const int EntryBytes = 16;
-    private const long Unknown = -1, Absent = -2;
+    private const long NotLookedUp = -1, Absent = -2;
 
     /// <summary>Producers choose the values, and must not be able to choose collisions.</summary>
     private static readonly long Seed = Random.Shared.NextInt64();
 
-    private readonly Dictionary<object, int> _objects = new(EqualityComparer<object>.Create(Values.AreEqual, Values.HashOf));
+    private readonly Dictionary<object, int> _codesByObject = new(EqualityComparer<object>.Create(Values.AreEqual, Values.HashOf));
     private Entry[] _entries = new Entry[2];
     private Layout? _layout;
 
@@ -51,7 +51,7 @@ internal sealed class KeyTable(Run.Holding held)
         {
             if (entry.Number > 0)
             {
-                SlotOf(_entries, entry.Parent, entry.Code) = entry;
+                FindSlot(_entries, entry.Parent, entry.Code) = entry;
             }
         }
     }
@@ -62,10 +62,10 @@ internal sealed class KeyTable(Run.Holding held)
     public void Add(ColumnVector values, ColumnBatch batch, long[] ids)
     {
         _layout = values.Layout;
-        var codes = CodesOf(values, batch, addsMissing: true);
+        var codes = ToStableCodes(values, batch, addsMissing: true);
         for (var row = 0; row < batch.Count; row++)
         {
-            ref var entry = ref SlotOf(_entries, (int)ids[row], codes[row]);
+            ref var entry = ref FindSlot(_entries, (int)ids[row], codes[row]);
             if (entry.Number > 0)
             {
                 ids[row] = entry.Number - 1;
@@ -83,7 +83,7 @@ internal sealed class KeyTable(Run.Holding held)
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Find(ColumnVector values, ColumnBatch batch, long[] ids)
     {
-        var codes = CodesOf(values, batch, addsMissing: false);
+        var codes = ToStableCodes(values, batch, addsMissing: false);
         for (var row = 0; row < batch.Count; row++)
         {
             if (ids[row] < 0 || codes[row] == Layout.Null)
@@ -92,14 +92,14 @@ internal sealed class KeyTable(Run.Holding held)
             }
             else
             {
-                ids[row] = SlotOf(_entries, (int)ids[row], codes[row]).Number - 1;
+                ids[row] = FindSlot(_entries, (int)ids[row], codes[row]).Number - 1;
             }
         }
     }
 
     /// <returns>The entry of a key, or the empty one in which it belongs.</returns>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static ref Entry SlotOf(Entry[] entries, int parent, long code)
+    private static ref Entry FindSlot(Entry[] entries, int parent, long code)
     {
         var hash = ((ulong)(code ^ Seed) * 0x9E37_79B9_7F4A_7C15) + (ulong)parent;
         hash = (hash ^ (hash >> 32)) * 0xD6E8_FEB8_6659_FD93;
@@ -115,7 +115,7 @@ internal sealed class KeyTable(Run.Holding held)
 
     /// <summary>Replaces indexes into the dictionary of a batch with codes that are the same in all batches.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private long[] CodesOf(ColumnVector values, ColumnBatch batch, bool addsMissing)
+    private long[] ToStableCodes(ColumnVector values, ColumnBatch batch, bool addsMissing)
     {
         if (values.Dictionary is not { } dictionary)
         {
@@ -124,13 +124,13 @@ internal sealed class KeyTable(Run.Holding held)
 
         var codes = batch.Rent();
         var codesByIndex = batch.Scratch.Rent(dictionary.Length);
-        codesByIndex.AsSpan(0, dictionary.Length).Fill(Unknown);
+        codesByIndex.AsSpan(0, dictionary.Length).Fill(NotLookedUp);
         for (var row = 0; row < batch.Count; row++)
         {
             var index = values.Codes[row];
-            if (index != Layout.Null && codesByIndex[index] == Unknown)
+            if (index != Layout.Null && codesByIndex[index] == NotLookedUp)
             {
-                codesByIndex[index] = CodeOf(dictionary[index], addsMissing);
+                codesByIndex[index] = GetObjectCode(dictionary[index], addsMissing);
             }
 
             codes[row] = index == Layout.Null ? index : codesByIndex[index];
@@ -139,9 +139,9 @@ internal sealed class KeyTable(Run.Holding held)
         return codes;
     }
 
-    private long CodeOf(object value, bool addsMissing)
+    private long GetObjectCode(object value, bool addsMissing)
     {
-        if (_objects.TryGetValue(value, out var code))
+        if (_codesByObject.TryGetValue(value, out var code))
         {
             return code;
         }
@@ -153,8 +153,8 @@ internal sealed class KeyTable(Run.Holding held)
 
         // The value itself is counted with the group or row that has it.
         held.Grow(Sizes.Entry);
-        _objects.Add(value, _objects.Count);
-        return _objects.Count - 1;
+        _codesByObject.Add(value, _codesByObject.Count);
+        return _codesByObject.Count - 1;
     }
 
     /// <param name="Number">The key's id plus 1; 0 in an empty entry.</param>

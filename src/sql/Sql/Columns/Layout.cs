@@ -66,7 +66,7 @@ internal readonly record struct Layout(ValueKind Kind, int Scale = 0)
     };
 
     /// <returns><see cref="Null"/> if the number has no code.</returns>
-    public static long CodeOf(double number) => double.IsFinite(number) ? BitConverter.DoubleToInt64Bits(number) : Null;
+    public static long EncodeDouble(double number) => double.IsFinite(number) ? BitConverter.DoubleToInt64Bits(number) : Null;
 
     /// <returns>False if this layout has no code for the value.</returns>
     public bool TryEncode(object value, out long code)
@@ -75,8 +75,8 @@ internal readonly record struct Layout(ValueKind Kind, int Scale = 0)
         {
             (ValueKind.Int32, int number) => number,
             (ValueKind.Int64, long number) => number,
-            (ValueKind.Decimal, decimal number) when number.Scale == Scale => CodeOf(number),
-            (ValueKind.Double, double number) => CodeOf(number),
+            (ValueKind.Decimal, decimal number) when number.Scale == Scale => EncodeDecimal(number),
+            (ValueKind.Double, double number) => EncodeDouble(number),
             (ValueKind.Boolean, bool flag) => flag ? 1 : 0,
             _ => Null,
         };
@@ -93,7 +93,7 @@ internal readonly record struct Layout(ValueKind Kind, int Scale = 0)
         _ => code == 0 ? False : True,
     };
 
-    private static long CodeOf(decimal number)
+    private static long EncodeDecimal(decimal number)
     {
         Span<int> bits = stackalloc int[4];
         decimal.GetBits(number, bits);

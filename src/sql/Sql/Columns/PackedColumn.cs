@@ -10,25 +10,25 @@ internal sealed class PackedColumn
     private const int OverheadBytes = 128;
 
     private readonly byte[] _packed;
-    private readonly int _width;
+    private readonly int _bytesPerValue;
 
     public PackedColumn(ColumnVector column, int count)
     {
         var codes = column.Codes.AsSpan(0, count);
         Layout = column.Layout;
         Dictionary = column.Dictionary;
-        (Min, Max) = Kernels.Range(codes);
+        (Min, Max) = Kernels.FindRange(codes);
         var spread = Min > Max ? 0 : (ulong)(Max - Min);
         // The bounds are exclusive, because distances are stored plus 1 to leave 0 for null.
-        _width = spread switch
+        _bytesPerValue = spread switch
         {
             < byte.MaxValue => 1,
             < ushort.MaxValue => 2,
             < uint.MaxValue => 4,
             _ => 8,
         };
-        _packed = new byte[(count * _width) + Scratch.Padding];
-        switch (_width)
+        _packed = new byte[(count * _bytesPerValue) + Scratch.Padding];
+        switch (_bytesPerValue)
         {
             case 1:
                 Pack<byte>(codes);
@@ -64,12 +64,12 @@ internal sealed class PackedColumn
     {
         var codes = scratch.Rent(count);
         var target = MemoryMarshal.Cast<long, Vector<long>>(codes.AsSpan());
-        var source = MemoryMarshal.Cast<byte, Vector<byte>>(_packed.AsSpan(from * _width));
+        var source = MemoryMarshal.Cast<byte, Vector<byte>>(_packed.AsSpan(from * _bytesPerValue));
         var origin = new Vector<long>(Min - 1);
-        var targetsPerSource = sizeof(long) / _width;
+        var targetsPerSource = sizeof(long) / _bytesPerValue;
         for (int i = 0, next = 0; next * Vector<long>.Count < count; i++, next += targetsPerSource)
         {
-            switch (_width)
+            switch (_bytesPerValue)
             {
                 case 1:
                     Widen(Vector.WidenLower(source[i]), origin, target[next..]);
@@ -82,7 +82,7 @@ internal sealed class PackedColumn
                     Widen(Vector.AsVectorUInt32(source[i]), origin, target[next..]);
                     break;
                 default:
-                    target[next] = CodesOf(Vector.AsVectorUInt64(source[i]), origin);
+                    target[next] = RestoreCodes(Vector.AsVectorUInt64(source[i]), origin);
                     break;
             }
         }
@@ -100,12 +100,12 @@ internal sealed class PackedColumn
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static void Widen(Vector<uint> distances, Vector<long> origin, Span<Vector<long>> target)
     {
-        target[0] = CodesOf(Vector.WidenLower(distances), origin);
-        target[1] = CodesOf(Vector.WidenUpper(distances), origin);
+        target[0] = RestoreCodes(Vector.WidenLower(distances), origin);
+        target[1] = RestoreCodes(Vector.WidenUpper(distances), origin);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static Vector<long> CodesOf(Vector<ulong> distances, Vector<long> origin)
+    private static Vector<long> RestoreCodes(Vector<ulong> distances, Vector<long> origin)
     {
         var signedDistances = Vector.AsVectorInt64(distances);
         var isNull = Vector.Equals(signedDistances, Vector<long>.Zero);

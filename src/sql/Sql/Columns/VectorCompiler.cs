@@ -27,15 +27,15 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
 
     private readonly IExpressionCompiler _compiler = functions.CreateCompiler(scope);
 
-    private bool HasThreeValues => functions.Dialect.Rules.HasThreeValuedLogic;
+    private bool HasThreeValuedLogic => functions.Dialect.Rules.HasThreeValuedLogic;
 
     public VectorFunction Compile(Expression expression)
     {
         if (expression is ColumnReference reference)
         {
             var index = scope.Find(reference);
-            var layout = LayoutOf(scope.Columns[index].Type);
-            return batch => batch.Columns[index] ?? batch.Constant(null, layout);
+            var layout = GetLayout(scope.Columns[index].Type);
+            return batch => batch.Columns[index] ?? batch.CreateConstant(null, layout);
         }
 
         if (expression.All.Skip(MaxParts).Any() || !IsPure(expression))
@@ -44,13 +44,13 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
         }
 
         var compiled = _compiler.Compile(expression);
-        int[] columns = [.. Names.ColumnsOf(expression).Select(scope.Find).Distinct()];
+        int[] columns = [.. Names.GetColumnReferences(expression).Select(scope.Find).Distinct()];
         if (columns.Length == 0)
         {
-            return Constant(compiled);
+            return CompileConstant(compiled);
         }
 
-        VectorFunction boxed = new BoxedFunction(compiled, columns, LayoutOf(compiled.Type)).Evaluate;
+        VectorFunction boxed = new BoxedFunction(compiled, columns, GetLayout(compiled.Type)).Evaluate;
         var isTooLargeForKernels = expression.All.Skip(MaxKernelParts).Any();
         if (isTooLargeForKernels || FindKernel(expression, compiled.Type) is not { } kernel)
         {
@@ -64,14 +64,14 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
 
     private static bool IsTime(SqlType? type) => type == SqlType.Timestamp || type == SqlType.Date || type == SqlType.Time;
 
-    private static VectorFunction Then(VectorFunction operand, Func<ColumnVector, ColumnBatch, ColumnVector?> kernel) =>
+    private static VectorFunction ApplyKernel(VectorFunction operand, Func<ColumnVector, ColumnBatch, ColumnVector?> kernel) =>
         batch => operand(batch) is { } values ? kernel(values, batch) : null;
 
-    private static VectorFunction Then(
+    private static VectorFunction ApplyKernel(
         VectorFunction left, VectorFunction right, Func<ColumnVector, ColumnVector, ColumnBatch, ColumnVector?> kernel) =>
         batch => left(batch) is { } first && right(batch) is { } second ? kernel(first, second, batch) : null;
 
-    private Layout LayoutOf(SqlType? type) => Layout.Of(type, functions.Dialect);
+    private Layout GetLayout(SqlType? type) => Layout.Of(type, functions.Dialect);
 
     /// <summary>Whether the value depends only on the row, so that it may be computed early, again, or once for equal rows.</summary>
     private bool IsPure(Expression expression)
@@ -105,40 +105,40 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
         }
     }
 
-    private VectorFunction Constant(Compiled constant)
+    private VectorFunction CompileConstant(Compiled constant)
     {
         // A constant is not evaluated before a row needs it.
         var known = new Lazy<(bool IsKnown, object? Value)>(() => (BoxedFunction.TryEvaluate(constant, [null], out var value), value));
-        var layout = LayoutOf(constant.Type);
-        return batch => known.Value.IsKnown ? batch.Constant(known.Value.Value, layout) : null;
+        var layout = GetLayout(constant.Type);
+        return batch => known.Value.IsKnown ? batch.CreateConstant(known.Value.Value, layout) : null;
     }
 
     private VectorFunction? FindKernel(Expression expression, SqlType? type) => expression switch
     {
         Binary { Operator: "AND" or "OR" } logical => CompileAndOr(logical),
-        Binary { Operator: "=" or "<>" or "<" or "<=" or ">" or ">=" } comparison => Comparison(comparison),
+        Binary { Operator: "=" or "<>" or "<" or "<=" or ">" or ">=" } comparison => CompileComparison(comparison),
         Binary { Operator: "+" or "-" or "*" or "/" or "%", IsRounded: false } arithmetic when type is { IsNumber: true } =>
-            Arithmetic(arithmetic, type),
-        Unary { Operator: "NOT" } not => Then(Compile(not.Operand), Kernels.Not),
+            CompileArithmetic(arithmetic, type),
+        Unary { Operator: "NOT" } not => ApplyKernel(Compile(not.Operand), Kernels.Not),
         Unary { Operator: "IS NOT NULL", Operand: ColumnReference column } =>
-            Then(Then(Compile(column), Kernels.IsNull), Kernels.Not),
-        IsNull { Value: ColumnReference column } => Then(Compile(column), Kernels.IsNull),
+            ApplyKernel(ApplyKernel(Compile(column), Kernels.IsNull), Kernels.Not),
+        IsNull { Value: ColumnReference column } => ApplyKernel(Compile(column), Kernels.IsNull),
         Between between => Compile(new Binary("AND", new Binary(">=", between.Value, between.Low), new Binary("<=", between.Value, between.High))),
         In { Value: ColumnReference column, Values.Count: > 0 and <= MaxExpandedInValues } @in =>
             CompileIn(column, @in.Values),
-        Case { Value: null } @case when LayoutOf(type).Kind != ValueKind.Object => Choice(@case, type!),
+        Case { Value: null } @case when GetLayout(type).Kind != ValueKind.Object => CompileCase(@case, type!),
         _ => null,
     };
 
     /// <summary>In ksqlDB's dialect, comparisons, AND and OR are never null.</summary>
-    private VectorFunction Logical(VectorFunction flags) => HasThreeValues ? flags : Then(flags, Kernels.IsTrue);
+    private VectorFunction ApplyNullLogic(VectorFunction flags) => HasThreeValuedLogic ? flags : ApplyKernel(flags, Kernels.IsTrue);
 
     private VectorFunction CompileAndOr(Binary logical)
     {
         var isOr = logical.Operator == "OR";
         var left = Compile(logical.Left);
         var right = Compile(logical.Right);
-        return Logical(Then(left, right, (first, second, batch) => Kernels.Logic(isOr, first, second, batch)));
+        return ApplyNullLogic(ApplyKernel(left, right, (first, second, batch) => Kernels.CombineFlags(isOr, first, second, batch)));
     }
 
     private VectorFunction? CompileIn(ColumnReference column, IReadOnlyList<Expression> values)
@@ -152,44 +152,44 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
         return Compile(equalities.Aggregate((left, right) => new Binary("OR", left, right)));
     }
 
-    private VectorFunction? Comparison(Binary comparison)
+    private VectorFunction? CompileComparison(Binary comparison)
     {
-        if (!HasThreeValues)
+        if (!HasThreeValuedLogic)
         {
-            comparison = Comparisons.WithTimes(comparison);
+            comparison = Comparisons.ParseTimeLiterals(comparison);
         }
 
-        if (Operands(comparison, isComparison: true) is not { } operands)
+        if (CompileOperands(comparison, isComparison: true) is not { } operands)
         {
             return null;
         }
 
         var (left, right) = operands;
         var sign = comparison.Operator;
-        return Logical(Then(left, right, (first, second, batch) => Kernels.Compare(sign, first, second, batch)));
+        return ApplyNullLogic(ApplyKernel(left, right, (first, second, batch) => Kernels.Compare(sign, first, second, batch)));
     }
 
-    private VectorFunction? Arithmetic(Binary arithmetic, SqlType type)
+    private VectorFunction? CompileArithmetic(Binary arithmetic, SqlType type)
     {
         var sign = arithmetic.Operator[0];
         var isDoubleModulo = type == SqlType.Double && sign == '%';
-        if (isDoubleModulo || Operands(arithmetic, isComparison: false) is not { } operands)
+        if (isDoubleModulo || CompileOperands(arithmetic, isComparison: false) is not { } operands)
         {
             return null;
         }
 
         var (left, right) = operands;
-        var kind = type is DecimalType ? ValueKind.Decimal : LayoutOf(type).Kind;
+        var kind = type is DecimalType ? ValueKind.Decimal : GetLayout(type).Kind;
         if (kind == ValueKind.Double)
         {
-            return Then(left, right, (first, second, batch) => Kernels.CalculateDoubles(sign, first, second, batch));
+            return ApplyKernel(left, right, (first, second, batch) => Kernels.CalculateDoubles(sign, first, second, batch));
         }
 
-        return Then(left, right, (first, second, batch) => Kernels.Calculate(sign, first, second, kind, batch));
+        return ApplyKernel(left, right, (first, second, batch) => Kernels.Calculate(sign, first, second, kind, batch));
     }
 
     /// <returns>Null unless the dialect's casts of the operands are those that the kernels make.</returns>
-    private (VectorFunction, VectorFunction)? Operands(Binary binary, bool isComparison)
+    private (VectorFunction, VectorFunction)? CompileOperands(Binary binary, bool isComparison)
     {
         var left = _compiler.Compile(binary.Left);
         var right = _compiler.Compile(binary.Right);
@@ -198,7 +198,7 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
             return null;
         }
 
-        var hasKsqlTimeLiteral = !HasThreeValues && IsTime(left.Type) && binary.Right is Literal { Value: string };
+        var hasKsqlTimeLiteral = !HasThreeValuedLogic && IsTime(left.Type) && binary.Right is Literal { Value: string };
         var casts = hasKsqlTimeLiteral ? (left, right.As(left.Type!)) : functions.Dialect.AsHashKeys(left, right);
         if (casts is null)
         {
@@ -206,13 +206,13 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
         }
 
         var (leftCast, rightCast) = casts.Value;
-        if (leftCast.Type is not DecimalType && LayoutOf(leftCast.Type).Kind == ValueKind.Object)
+        if (leftCast.Type is not DecimalType && GetLayout(leftCast.Type).Kind == ValueKind.Object)
         {
             return null;
         }
 
-        if (Operand(binary.Left, left, leftCast, isComparison) is not { } first
-            || Operand(binary.Right, right, rightCast, isComparison) is not { } second)
+        if (CompileOperand(binary.Left, left, leftCast, isComparison) is not { } first
+            || CompileOperand(binary.Right, right, rightCast, isComparison) is not { } second)
         {
             return null;
         }
@@ -220,7 +220,7 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
         return (first, second);
     }
 
-    private VectorFunction? Operand(Expression expression, Compiled original, Compiled cast, bool isComparison)
+    private VectorFunction? CompileOperand(Expression expression, Compiled original, Compiled cast, bool isComparison)
     {
         var areBothExact = IsExact(original.Type) && IsExact(cast.Type);
         if (original.Type == cast.Type || areBothExact)
@@ -228,20 +228,20 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
             return Compile(expression);
         }
 
-        if (Names.ColumnsOf(expression).Count > 0)
+        if (Names.GetColumnReferences(expression).Count > 0)
         {
-            var isIntegerToDouble = cast.Type == SqlType.Double && LayoutOf(original.Type).IsInteger;
-            return isIntegerToDouble ? Then(Compile(expression), Kernels.ToDoubles) : null;
+            var isIntegerToDouble = cast.Type == SqlType.Double && GetLayout(original.Type).IsInteger;
+            return isIntegerToDouble ? ApplyKernel(Compile(expression), Kernels.ToDoubles) : null;
         }
 
         // ksqlDB's dialect compares a DECIMAL with the digits of a DOUBLE. That is the same only if a DOUBLE has exactly the DECIMAL's digits.
-        var comparesDigits = !HasThreeValues && isComparison && original.Type is DecimalType;
+        var comparesDigits = !HasThreeValuedLogic && isComparison && original.Type is DecimalType;
         if (comparesDigits && !IsLosslessCastToDouble(original, cast))
         {
             return null;
         }
 
-        return Constant(cast);
+        return CompileConstant(cast);
     }
 
     private static bool IsLosslessCastToDouble(Compiled constant, Compiled cast)
@@ -255,7 +255,7 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
         return value is double number && double.IsFinite(number) && Decimals.Compare(Decimals.Of(number), digits!) == 0;
     }
 
-    private VectorFunction? Choice(Case @case, SqlType type)
+    private VectorFunction? CompileCase(Case @case, SqlType type)
     {
         var results = @case.Cases.Select(entry => entry.Then).Append(@case.Else).OfType<Expression>();
         if (results.Any(result => _compiler.Compile(result).Type != type))
@@ -268,9 +268,9 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
         foreach (var entry in @case.Cases.Reverse())
         {
             var otherwise = rest;
-            rest = Then(Compile(entry.When), Compile(entry.Then), (condition, then, batch) =>
+            rest = ApplyKernel(Compile(entry.When), Compile(entry.Then), (condition, then, batch) =>
             {
-                var other = otherwise is null ? batch.Constant(null, then.Layout) : otherwise(batch);
+                var other = otherwise is null ? batch.CreateConstant(null, then.Layout) : otherwise(batch);
                 if (other is null || condition.Layout != Layout.Boolean)
                 {
                     return null;

@@ -18,9 +18,9 @@ internal sealed class Engine(
     IStreamHost host, IReadOnlyDictionary<string, string> settings, FunctionCatalog? functions = null, IPostgresViews? postgres = null)
 {
     /// <summary>The group names of all queries so far, including terminated ones.</summary>
-    private readonly HashSet<string> _groups = [];
+    private readonly HashSet<string> _usedGroups = [];
 
-    private int _number;
+    private int _nextQueryNumber;
 
     /// <summary>The current streams, tables, types and queries.</summary>
     public Catalog Catalog { get; private set; } = new() { Postgres = postgres };
@@ -39,7 +39,7 @@ internal sealed class Engine(
 
     /// <summary>Serves a pull query. Later statements do not change the result.</summary>
     /// <exception cref="SqlException">The text is not a single pull query, or its source cannot be queried.</exception>
-    public PullQueryResult Ask(string text, ITopicReader topics)
+    public PullQueryResult RunPullQuery(string text, ITopicReader topics)
     {
         if (Parse(text) is not [Select select])
         {
@@ -54,14 +54,14 @@ internal sealed class Engine(
     /// <exception cref="SqlException">The statement is a push query, or its source cannot be queried.</exception>
     public PullQueryResult Ask(
         Select select, ITopicReader topics, SqlSettings? settings = null, Action<Source>? check = null, Catalog? catalog = null) =>
-        Ask(select, topics, (settings ?? Settings).Functions, check, catalog ?? Catalog);
+        RunPullQuery(select, topics, (settings ?? Settings).Functions, check, catalog ?? Catalog);
 
     /// <summary>Serves a pull query in another dialect. The result can be read once.</summary>
     /// <exception cref="SqlException">The query is invalid.</exception>
     public PullQueryResult Ask(Select select, ITopicReader topics, IDialect dialect, SqlSettings? settings = null, Action<Source>? check = null) =>
-        Ask(select, topics, (settings ?? Settings).Functions.With(dialect), check, Catalog);
+        RunPullQuery(select, topics, (settings ?? Settings).Functions.With(dialect), check, Catalog);
 
-    private static PullQueryResult Ask(Select select, ITopicReader topics, FunctionCatalog functions, Action<Source>? check, Catalog catalog)
+    private static PullQueryResult RunPullQuery(Select select, ITopicReader topics, FunctionCatalog functions, Action<Source>? check, Catalog catalog)
     {
         var query = select.Expression ?? throw new SqlException("Only a single SELECT without EMIT CHANGES can be asked.");
         var planner = new QueryPlanner(FindAndCheckSource, IsWrittenByQuery, functions, Run.Create(topics, functions));
@@ -104,7 +104,7 @@ internal sealed class Engine(
                 FindView(refresh.Name);
                 break;
             case InsertValues insert:
-                var record = RowInsertion.RecordOf(insert, Find(insert.Name), Settings);
+                var record = RowInsertion.CreateRecord(insert, Find(insert.Name), Settings);
                 host.Write(record.Topic, record.Key, record.Value, record.TimestampMs ?? 0);
                 break;
             default:
@@ -114,7 +114,7 @@ internal sealed class Engine(
                 }
 
                 var before = Catalog;
-                Apply(change, _number, statement.Text);
+                Apply(change, _nextQueryNumber, statement.Text);
                 if (change is RemoveSource { DeletesTopic: true } drop && before.Find(drop.Name) is { IsReadOnly: false } source)
                 {
                     host.DeleteTopic(source.Topic);
@@ -138,12 +138,12 @@ internal sealed class Engine(
         DropSource drop => PrepareDropSource(drop, isOld),
         CreateType create => PrepareCreateType(create, isOld),
         DropType { IfExists: true } drop when !Catalog.Types.ContainsKey(drop.Name) => null,
-        DropType drop => Checked(new RemoveType(drop.Name)),
-        AlterSource alter => Extend(alter, isOld),
-        PauseQuery pause => Checked(new PauseOrResume(pause.Id, IsPaused: true)),
-        ResumeQuery resume => Checked(new PauseOrResume(resume.Id, IsPaused: false)),
+        DropType drop => CheckAndReturn(new RemoveType(drop.Name)),
+        AlterSource alter => PrepareAlterSource(alter, isOld),
+        PauseQuery pause => CheckAndReturn(new PauseOrResume(pause.Id, IsPaused: true)),
+        ResumeQuery resume => CheckAndReturn(new PauseOrResume(resume.Id, IsPaused: false)),
         AlterSystem alter => new ChangeSetting(alter.Name, alter.Value),
-        TerminateQuery terminate => Checked(new EndQuery(terminate.Id)),
+        TerminateQuery terminate => CheckAndReturn(new EndQuery(terminate.Id)),
         Select => throw new SqlException("A SELECT by itself is no statement that goes on. Give its results a name: CREATE STREAM name AS SELECT …"),
         _ => throw new SqlException($"{statement.GetType().Name} is not supported yet."),
     };
@@ -167,13 +167,13 @@ internal sealed class Engine(
                 break;
             case AddQuery add:
                 var sink = add.Sink with { Registry = host.Schemas };
-                startedQuery = Start(add with { Sink = sink, Settings = add.Settings.With(Settings.Known) }, number, text);
-                _number++;
+                startedQuery = StartQuery(add with { Sink = sink, Settings = add.Settings.With(Settings.Known) }, number, text);
+                _nextQueryNumber++;
                 break;
             case RemoveSource remove:
-                Check(remove);
+                CheckPreconditions(remove);
                 var source = Find(remove.Name);
-                End(Queries.Where(query => query.Sink.Name == source.Name));
+                EndQueries(Queries.Where(query => query.Sink.Name == source.Name));
                 Catalog = Catalog.Without(source);
                 break;
             case AlterColumns alter:
@@ -183,22 +183,22 @@ internal sealed class Engine(
                 Catalog = Catalog.With(alter.Source with { Registry = host.Schemas, Text = statements });
                 break;
             case PauseOrResume pause:
-                Check(pause);
+                CheckPreconditions(pause);
                 SetPaused(pause);
                 break;
             case ChangeSetting set:
                 Settings = Settings.With(set.Name, set.Value);
                 break;
             case EndQuery end:
-                Check(end);
-                End(Queries.Where(query => end.Id is null || query.Id == end.Id));
+                CheckPreconditions(end);
+                EndQueries(Queries.Where(query => end.Id is null || query.Id == end.Id));
                 break;
             case AddType add:
-                Check(add);
+                CheckPreconditions(add);
                 Catalog = Catalog with { Types = new Dictionary<string, SqlType>(Catalog.Types) { [add.Name] = add.Type } };
                 break;
             case RemoveType remove:
-                Check(remove);
+                CheckPreconditions(remove);
                 Catalog = Catalog with { Types = Catalog.Types.Where(type => type.Key != remove.Name).ToDictionary() };
                 break;
         }
@@ -258,7 +258,7 @@ internal sealed class Engine(
             CheckUnused(drop);
         }
 
-        return Checked(RemovalOf(drop));
+        return CheckAndReturn(CreateRemoval(drop));
     }
 
     private Change? PrepareCreateType(CreateType create, bool isOld)
@@ -268,8 +268,8 @@ internal sealed class Engine(
             return null;
         }
 
-        var type = isOld ? create.Type : Nesting.Checked(create.Name, create.Type);
-        return Checked(new AddType(create.Name, type));
+        var type = isOld ? create.Type : Nesting.CheckDepth(create.Name, create.Type);
+        return CheckAndReturn(new AddType(create.Name, type));
     }
 
     /// <summary>Checks that nothing depends on the source. Not checked for replayed statements, which were accepted under another rule.</summary>
@@ -288,7 +288,7 @@ internal sealed class Engine(
 
         if (Catalog.DerivedFrom(drop.Name) is { Count: > 0 } dependents)
         {
-            throw Needed(drop.Name, dependents);
+            throw CreateInUseError(drop.Name, dependents);
         }
 
         var topic = Find(drop.Name).Topic;
@@ -302,7 +302,7 @@ internal sealed class Engine(
     }
 
     /// <exception cref="SqlException">The statement is for another kind of source.</exception>
-    private RemoveSource RemovalOf(DropSource drop) => Find(drop.Name) switch
+    private RemoveSource CreateRemoval(DropSource drop) => Find(drop.Name) switch
     {
         { View: null } other when drop.IsView => throw SqlError.Of(
             SqlError.WrongObjectType, $"{drop.Name} is no materialized view. Use DROP {other.Kind.ToUpperInvariant()}."),
@@ -313,22 +313,22 @@ internal sealed class Engine(
         var source => new RemoveSource(drop.Name, drop.IsView ? source.IsTable : drop.IsTable, drop.DeletesTopic),
     };
 
-    private AlterColumns Extend(AlterSource alter, bool isOld)
+    private AlterColumns PrepareAlterSource(AlterSource alter, bool isOld)
     {
         Catalog.Sources.GetValueOrDefault(alter.Name)?.CheckNotMaintained("ALTER");
-        return new AlterColumns(SourceAlteration.Extend(Catalog, alter, isOld));
+        return new AlterColumns(SourceAlteration.AddColumns(Catalog, alter, isOld));
     }
 
-    private static SqlException Needed(string name, IEnumerable<string> readers) =>
+    private static SqlException CreateInUseError(string name, IEnumerable<string> readers) =>
         new($"{name} is the input of [{string.Join(", ", readers)}]. Drop those first.");
 
-    private Change Checked(Change change)
+    private Change CheckAndReturn(Change change)
     {
-        Check(change);
+        CheckPreconditions(change);
         return change;
     }
 
-    private void Check(Change change)
+    private void CheckPreconditions(Change change)
     {
         switch (change)
         {
@@ -359,7 +359,7 @@ internal sealed class Engine(
         var dependents = readers.Select(query => query.Sink.Name).Distinct().Order(StringComparer.Ordinal).ToList();
         if (dependents.Count > 0)
         {
-            throw Needed(remove.Name, dependents);
+            throw CreateInUseError(remove.Name, dependents);
         }
 
         if (remove.DeletesTopic && source.IsReadOnly)
@@ -369,7 +369,7 @@ internal sealed class Engine(
         }
     }
 
-    private Plan Start(AddQuery add, long number, string text)
+    private Plan StartQuery(AddQuery add, long number, string text)
     {
         Plan? replaced = null;
         if (add.CreatesSink)
@@ -379,13 +379,13 @@ internal sealed class Engine(
             replaced = Queries.FirstOrDefault(query => query.CreatesSink && query.Sink.Name == add.Sink.Name);
         }
 
-        CheckExpected(add);
-        ViewCreation.Check(add.Sink, Catalog);
+        CheckSourcesUnchanged(add);
+        ViewCreation.CheckTopicIsNotShared(add.Sink, Catalog);
         var plan = CreatePlan(add, replaced, number, text);
-        _groups.Add(plan.Group);
+        _usedGroups.Add(plan.Group);
         if (replaced is not null)
         {
-            End([replaced], isReplaced: true);
+            EndQueries([replaced], isReplaced: true);
         }
 
         var catalog = add.CreatesSink ? Catalog.With(add.Sink, plan.Sources) : Catalog;
@@ -413,11 +413,11 @@ internal sealed class Engine(
 
         var names = add.View?.Sources ?? [add.Query.From.Name, .. add.Query.Joins.Select(join => join.Source.Name)];
         List<Source> sources = [.. names.Select(Find)];
-        var (topology, steps, problem) = TopologyOf(add, movesStreams, firstSource);
+        var (topology, steps, problem) = BuildTopology(add, movesStreams, firstSource);
         // A query that replaces another keeps its id, and so continues where the old one stopped.
-        var id = replaced?.Id ?? FreeId(add, number);
+        var id = replaced?.Id ?? FindUnusedQueryId(add, number);
         // Never reuse a group: a terminated query with the same id may still have offsets and state in the cluster.
-        var unusedGroup = _groups.Contains(id) ? $"{id}_{number}" : id;
+        var unusedGroup = _usedGroups.Contains(id) ? $"{id}_{number}" : id;
         return new Plan(id, topology, add.Sink, sources)
         {
             Query = add.Query,
@@ -438,7 +438,7 @@ internal sealed class Engine(
     }
 
     /// <summary>Another node may have saved the same id at the same time. After a loss of statements, a number may come twice too.</summary>
-    private string FreeId(AddQuery add, long number)
+    private string FindUnusedQueryId(AddQuery add, long number)
     {
         var preferredId = add.IdAt(number);
         if (!IsInUse(preferredId))
@@ -462,7 +462,7 @@ internal sealed class Engine(
     /// Builds the query's topology. A query that another node accepted for the same columns exists on every node, even on a node that cannot plan it.
     /// </summary>
     /// <returns>An empty topology and the reason, if this node cannot plan the query.</returns>
-    private (Topology Topology, IReadOnlyList<string> Steps, string? Problem) TopologyOf(AddQuery add, bool movesStreams, Source? firstSource)
+    private (Topology Topology, IReadOnlyList<string> Steps, string? Problem) BuildTopology(AddQuery add, bool movesStreams, Source? firstSource)
     {
         try
         {
@@ -493,7 +493,7 @@ internal sealed class Engine(
     /// Checks that the sources still have the columns that the query was planned for. Otherwise values would be written to the wrong columns.
     /// </summary>
     /// <exception cref="SqlException">Another statement has changed a source meanwhile.</exception>
-    private void CheckExpected(AddQuery add)
+    private void CheckSourcesUnchanged(AddQuery add)
     {
         foreach (var (name, schema) in add.Expected ?? new Dictionary<string, string>())
         {
@@ -531,7 +531,7 @@ internal sealed class Engine(
         }
     }
 
-    private void End(IEnumerable<Plan> queries, bool isReplaced = false)
+    private void EndQueries(IEnumerable<Plan> queries, bool isReplaced = false)
     {
         foreach (var query in queries.ToList())
         {

@@ -12,46 +12,46 @@ namespace Milena.Sql.Execution;
 internal sealed class GroupPlanner
 {
     /// <summary>The name prefix of the topic that repartitions rows by group.</summary>
-    private const string Topic = "Aggregate-GroupBy";
+    private const string RepartitionTopicPrefix = "Aggregate-GroupBy";
 
     private readonly FunctionCatalog _functions;
     private readonly Input _input;
     private readonly Query _query;
     private readonly List<ResultItem> _items;
-    private readonly List<Compiled> _groups;
+    private readonly List<Compiled> _groupingExpressions;
     private readonly List<string> _groupTexts;
     private readonly List<(string Text, Aggregate Aggregate, List<Compiled> Arguments)> _aggregates = [];
     private readonly Scope _scope;
-    private readonly ISerde<object?[]> _rows;
+    private readonly ISerde<object?[]> _rowSerde;
 
     /// <param name="firstSource">As <see cref="Execution.Plan.FirstSource"/>.</param>
     public GroupPlanner(FunctionCatalog functions, Input input, Query query, List<ResultItem> items, Source? firstSource)
     {
         if (firstSource is null)
         {
-            _rows = input.Rows;
+            _rowSerde = input.Rows;
         }
         else
         {
-            _rows = new OriginalColumns(new SourceInput(firstSource, alias: "").Scope.Columns, input.Scope.Columns);
+            _rowSerde = new OriginalColumns(new SourceInput(firstSource, alias: "").Scope.Columns, input.Scope.Columns);
         }
 
         _functions = functions;
         _input = input;
         _query = query;
         _items = items;
-        CheckBounds();
+        CheckWindowBoundUsage();
         if (FindAggregateCalls(query.GroupBy).FirstOrDefault() is { } grouped)
         {
             throw new SqlException($"The aggregate {grouped.Name} is computed from a group, so GROUP BY cannot use it.");
         }
 
         var compiler = new ExpressionCompiler(input.Scope, functions);
-        _groups = [.. query.GroupBy.Select(compiler.Compile)];
-        _groupTexts = [.. query.GroupBy.Select(group => ExpressionText.Of(input.Plain(group)))];
+        _groupingExpressions = [.. query.GroupBy.Select(compiler.Compile)];
+        _groupTexts = [.. query.GroupBy.Select(group => ExpressionText.Of(input.QualifyColumns(group)))];
         foreach (var call in FindAggregateCalls(AppendHaving(items.Select(item => item.Value))))
         {
-            Add(call, compiler);
+            RegisterAggregate(call, compiler);
         }
 
         if (_aggregates.Count == 0)
@@ -64,7 +64,7 @@ internal sealed class GroupPlanner
         // The columns of a group's row: $G0, $G1 and so on are its grouping values, and $A0, $A1 its aggregates.
         _scope = new Scope(
         [
-            .. _groups.Select((group, index) => new ScopeColumn(null, $"$G{index}", group.Type ?? SqlType.String)),
+            .. _groupingExpressions.Select((group, index) => new ScopeColumn(null, $"$G{index}", group.Type ?? SqlType.String)),
             .. _aggregates.Select((aggregate, index) => new ScopeColumn(null, $"$A{index}", aggregate.Aggregate.Result)),
             new ScopeColumn(null, "WINDOWSTART", SqlType.Bigint),
             new ScopeColumn(null, "WINDOWEND", SqlType.Bigint),
@@ -72,7 +72,7 @@ internal sealed class GroupPlanner
     }
 
     /// <summary>Whether the query groups by the record key, so that no repartitioning is needed.</summary>
-    private bool IsByKey
+    private bool IsGroupedByKey
     {
         get
         {
@@ -90,7 +90,7 @@ internal sealed class GroupPlanner
         }
     }
 
-    private IReadOnlyList<SqlType> KeyTypes => [.. _groups.Select(group => group.Type ?? SqlType.String)];
+    private IReadOnlyList<SqlType> KeyTypes => [.. _groupingExpressions.Select(group => group.Type ?? SqlType.String)];
 
     private IReadOnlyList<SqlType> StateTypes => [.. KeyTypes, .. _aggregates.Select(aggregate => aggregate.Aggregate.State)];
 
@@ -105,11 +105,11 @@ internal sealed class GroupPlanner
     public PlannedQuery Plan(StreamsBuilder builder, Compiled? where)
     {
         var compiler = new ExpressionCompiler(_scope, _functions);
-        var rewritten = _items.ConvertAll(item => item with { Value = Rewrite(item.Value) });
-        var keys = Keys(rewritten);
+        var rewritten = _items.ConvertAll(item => item with { Value = ReplaceWithGroupColumns(item.Value) });
+        var keys = FindKeyItems(rewritten);
         var valueItems = rewritten.Except(keys).ToList();
         var values = valueItems.ConvertAll(item => (item.Name, Value: compiler.Compile(item.Value)));
-        var having = _query.Having is null ? null : compiler.Condition(Rewrite(_query.Having, takesAliases: true));
+        var having = _query.Having is null ? null : compiler.Condition(ReplaceWithGroupColumns(_query.Having, takesAliases: true));
         var compiled = values.ConvertAll(value => value.Value);
         // Most queries select their aggregates as they are, and need no row to compute them from.
         var aggregateIndexes = valueItems.Select(FindSelectedAggregate).ToArray();
@@ -126,7 +126,7 @@ internal sealed class GroupPlanner
 
         KStream<SqlKey, object?[]> BuildUnwindowed()
         {
-            var table = _input.IsTable ? OfTable(builder, where) : AggregateStream(builder, where);
+            var table = _input.IsTable ? AggregateTable(builder, where) : AggregateStream(builder, where);
             if (having is not null)
             {
                 table = table.Filter((_, state) => SatisfiesHaving(state, window: null));
@@ -137,8 +137,8 @@ internal sealed class GroupPlanner
 
         KStream<SqlKey, object?[]> BuildWindowed(WindowClause clause)
         {
-            var readsBounds = QueryRules.ColumnsOf(_query, _items).Any(QueryRules.IsBound);
-            var table = OfWindows(Grouped(builder, where), clause);
+            var readsBounds = QueryRules.GetReferencedColumns(_query, _items).Any(QueryRules.IsWindowBound);
+            var table = AggregateInWindows(GroupStream(builder, where), clause);
             if (having is not null)
             {
                 table = table.Filter((key, state) => SatisfiesHaving(state, GetBoundsIfRead(key.Window)));
@@ -151,16 +151,16 @@ internal sealed class GroupPlanner
             KeyWindow? GetBoundsIfRead(Window window) => readsBounds ? ToKeyWindow(window, clause) : null;
         }
 
-        bool SatisfiesHaving(object?[] state, KeyWindow? window) => Planner.Holds(having, Finished(state, window));
+        bool SatisfiesHaving(object?[] state, KeyWindow? window) => Planner.IsSatisfied(having, CreateGroupRow(state, window));
 
         object?[] ComputeResult(object?[] state, KeyWindow? window)
         {
             if (selectsOnlyAggregates)
             {
-                return Finished(state, aggregateIndexes);
+                return FinishAggregates(state, aggregateIndexes);
             }
 
-            return Planner.Results(compiled, Finished(state, window));
+            return Planner.EvaluateAll(compiled, CreateGroupRow(state, window));
         }
     }
 
@@ -185,68 +185,68 @@ internal sealed class GroupPlanner
         .FirstOrDefault(index => item.Value == new ColumnReference(null, $"$A{index}"), -1);
 
     /// <summary>Finds the result columns that form the key: one for each grouping expression.</summary>
-    private List<ResultItem> Keys(List<ResultItem> rewritten)
+    private List<ResultItem> FindKeyItems(List<ResultItem> rewritten)
     {
-        var itemsByGroup = Enumerable.Range(0, _groups.Count)
+        var itemsByGroup = Enumerable.Range(0, _groupingExpressions.Count)
             .Select(index => rewritten.Where(item => item.Value is ColumnReference { Name: var name } && name == $"$G{index}").ToList())
             .ToList();
         if (itemsByGroup.Exists(items => items.Count == 0))
         {
-            throw ResultKeys.Missing([.. _query.GroupBy.Select(group => new[] { group })], _input, "grouping expression");
+            throw ResultKeys.CreateMissingKeyError([.. _query.GroupBy.Select(group => new[] { group })], _input, "grouping expression");
         }
 
         if (itemsByGroup.Find(items => items.Count > 1) is { } duplicates)
         {
-            throw ResultKeys.Twice($"more than once: {string.Join(" and ", duplicates.Select(item => $"`{item.Name}`"))}");
+            throw ResultKeys.CreateDuplicateKeyError($"more than once: {string.Join(" and ", duplicates.Select(item => $"`{item.Name}`"))}");
         }
 
         return itemsByGroup.ConvertAll(items => items[0]);
     }
 
-    private KTable<SqlKey, object?[]> OfTable(StreamsBuilder builder, Compiled? where)
+    private KTable<SqlKey, object?[]> AggregateTable(StreamsBuilder builder, Compiled? where)
     {
         var table = _input.Table(builder);
         if (where is not null)
         {
-            table = table.Filter((_, row) => Planner.Holds(where, row));
+            table = table.Filter((_, row) => Planner.IsSatisfied(where, row));
         }
 
         return table
-            .GroupBy((_, row) => (HasGroup(row) ? Planner.KeyOf(_groups, row)! : null!, row), Store.Keys, _rows, Topic)
+            .GroupBy((_, row) => (HasGroupKey(row) ? Planner.EvaluateKey(_groupingExpressions, row)! : null!, row), Store.Keys, _rowSerde, RepartitionTopicPrefix)
             .Aggregate(
-                Initial,
-                (key, row, state) => Apply(key, row, state, isRemoved: false),
-                (key, row, state) => Apply(key, row, state, isRemoved: true),
+                CreateInitialState,
+                (key, row, state) => UpdateState(key, row, state, isRemoved: false),
+                (key, row, state) => UpdateState(key, row, state, isRemoved: true),
                 Store);
     }
 
     private KTable<SqlKey, object?[]> AggregateStream(StreamsBuilder builder, Compiled? where) =>
-        Grouped(builder, where).Aggregate(Initial, (key, row, state) => Apply(key, row, state, isRemoved: false), Store);
+        GroupStream(builder, where).Aggregate(CreateInitialState, (key, row, state) => UpdateState(key, row, state, isRemoved: false), Store);
 
-    private KGroupedStream<SqlKey, object?[]> Grouped(StreamsBuilder builder, Compiled? where)
+    private KGroupedStream<SqlKey, object?[]> GroupStream(StreamsBuilder builder, Compiled? where)
     {
-        if (IsByKey)
+        if (IsGroupedByKey)
         {
-            var readColumns = QueryRules.ColumnsOf(_query, _items);
-            return _input.Stream(builder, readColumns).Filter(IsGroupable).GroupByKey(Store.Keys, _rows);
+            var readColumns = QueryRules.GetReferencedColumns(_query, _items);
+            return _input.Stream(builder, readColumns).Filter(IsGroupable).GroupByKey(Store.Keys, _rowSerde);
         }
 
         // Read all columns, because the repartition topic holds whole rows.
         return _input.Stream(builder)
             .Filter(IsGroupable)
-            .GroupBy((_, row) => Planner.KeyOf(_groups, row)!, Store.Keys, _rows, Topic);
+            .GroupBy((_, row) => Planner.EvaluateKey(_groupingExpressions, row)!, Store.Keys, _rowSerde, RepartitionTopicPrefix);
 
-        bool IsGroupable(SqlKey? key, object?[]? row) => row is not null && Planner.Holds(where, row) && HasGroup(row);
+        bool IsGroupable(SqlKey? key, object?[]? row) => row is not null && Planner.IsSatisfied(where, row) && HasGroupKey(row);
     }
 
-    private KTable<Windowed<SqlKey>, object?[]> OfWindows(KGroupedStream<SqlKey, object?[]> groups, WindowClause window)
+    private KTable<Windowed<SqlKey>, object?[]> AggregateInWindows(KGroupedStream<SqlKey, object?[]> groups, WindowClause window)
     {
         var isFinal = _query.Emits == "FINAL";
         var grace = window.Grace ?? GetDefaultGrace(window, isFinal);
         var emit = isFinal ? EmitStrategy.OnWindowClose : EmitStrategy.OnWindowUpdate;
         if (window.IsSession)
         {
-            return groups.WindowedBy(new SessionWindows(window.Size, grace), emit).Aggregate(Initial, AddRow, Merge, Store);
+            return groups.WindowedBy(new SessionWindows(window.Size, grace), emit).Aggregate(CreateInitialState, AddRow, MergeStates, Store);
         }
 
         var windows = window.Kind switch
@@ -254,14 +254,14 @@ internal sealed class GroupPlanner
             "TUMBLING" => TimeWindows.Tumbling(window.Size, grace),
             _ => TimeWindows.Hopping(window.Size, window.Advance, grace),
         };
-        return groups.WindowedBy(windows, emit).Aggregate(Initial, AddRow, Store);
+        return groups.WindowedBy(windows, emit).Aggregate(CreateInitialState, AddRow, Store);
 
-        object?[] AddRow(SqlKey key, object?[] row, object?[] state) => Apply(key, row, state, isRemoved: false);
+        object?[] AddRow(SqlKey key, object?[] row, object?[] state) => UpdateState(key, row, state, isRemoved: false);
     }
 
-    private void Add(Call call, ExpressionCompiler compiler)
+    private void RegisterAggregate(Call call, ExpressionCompiler compiler)
     {
-        var text = ExpressionText.Of(_input.Plain(call));
+        var text = ExpressionText.Of(_input.QualifyColumns(call));
         if (_aggregates.Exists(entry => entry.Text == text))
         {
             return;
@@ -292,7 +292,7 @@ internal sealed class GroupPlanner
     /// <summary>
     /// Window bounds are known only after grouping, so they cannot be used in GROUP BY, HAVING or the arguments of aggregate functions.
     /// </summary>
-    private void CheckBounds()
+    private void CheckWindowBoundUsage()
     {
         if (_query.Window is null)
         {
@@ -308,7 +308,7 @@ internal sealed class GroupPlanner
         var misplacedBound = AppendHaving(_query.GroupBy.Concat(calls))
             .SelectMany(part => part.All)
             .OfType<ColumnReference>()
-            .FirstOrDefault(IsBound);
+            .FirstOrDefault(IsWindowBound);
         if (misplacedBound is not null)
         {
             throw new SqlException(
@@ -317,19 +317,19 @@ internal sealed class GroupPlanner
     }
 
     /// <summary>Whether a column is a bound of the query's own windows, and not of the source's windows.</summary>
-    private bool IsBound(ColumnReference column)
+    private bool IsWindowBound(ColumnReference column)
     {
         var hasOwnBounds = _query.Window is not null && _input is SourceInput;
-        return hasOwnBounds && QueryRules.IsBound(column.Name) && _input.Scope.TryFind(column) is null;
+        return hasOwnBounds && QueryRules.IsWindowBound(column.Name) && _input.Scope.TryFind(column) is null;
     }
 
-    private bool HasGroup(object?[] row)
+    private bool HasGroupKey(object?[] row)
     {
-        for (var i = 0; i < _groups.Count; i++)
+        for (var i = 0; i < _groupingExpressions.Count; i++)
         {
-            if (Planner.Try(_groups[i], row) is null)
+            if (Planner.EvaluateOrNull(_groupingExpressions[i], row) is null)
             {
-                RowProblems.LeftOut("an expression of GROUP BY is null", _query.GroupBy[i], row);
+                RowProblems.ReportDroppedRow("an expression of GROUP BY is null", _query.GroupBy[i], row);
                 return false;
             }
         }
@@ -337,49 +337,49 @@ internal sealed class GroupPlanner
         return true;
     }
 
-    private object?[] Initial() => [.. new object?[_groups.Count], .. _aggregates.Select(aggregate => aggregate.Aggregate.Initial)];
+    private object?[] CreateInitialState() => [.. new object?[_groupingExpressions.Count], .. _aggregates.Select(aggregate => aggregate.Aggregate.Initial)];
 
-    private object?[] Apply(SqlKey key, object?[] row, object?[] state, bool isRemoved)
+    private object?[] UpdateState(SqlKey key, object?[] row, object?[] state, bool isRemoved)
     {
         var next = new object?[state.Length];
         key.Values.AsSpan().CopyTo(next);
         for (var i = 0; i < _aggregates.Count; i++)
         {
             var (_, aggregate, arguments) = _aggregates[i];
-            var values = Planner.Results(arguments, row);
+            var values = Planner.EvaluateAll(arguments, row);
             var update = isRemoved ? aggregate.Remove! : aggregate.Add;
-            next[_groups.Count + i] = update(state[_groups.Count + i], values);
+            next[_groupingExpressions.Count + i] = update(state[_groupingExpressions.Count + i], values);
         }
 
         return next;
     }
 
-    private object?[] Merge(SqlKey key, object?[] left, object?[] right) =>
+    private object?[] MergeStates(SqlKey key, object?[] left, object?[] right) =>
         [
             .. key.Values,
-            .. _aggregates.Select((aggregate, index) => aggregate.Aggregate.Merge(left[_groups.Count + index], right[_groups.Count + index]))
+            .. _aggregates.Select((aggregate, index) => aggregate.Aggregate.Merge(left[_groupingExpressions.Count + index], right[_groupingExpressions.Count + index]))
         ];
 
     /// <summary>The results of the aggregates with these indexes.</summary>
-    private object?[] Finished(object?[] state, int[] aggregates)
+    private object?[] FinishAggregates(object?[] state, int[] aggregates)
     {
         var results = new object?[aggregates.Length];
         for (var i = 0; i < results.Length; i++)
         {
-            results[i] = _aggregates[aggregates[i]].Aggregate.Finish(state[_groups.Count + aggregates[i]]);
+            results[i] = _aggregates[aggregates[i]].Aggregate.Finish(state[_groupingExpressions.Count + aggregates[i]]);
         }
 
         return results;
     }
 
     /// <summary>The row that results are computed from.</summary>
-    private object?[] Finished(object?[] state, KeyWindow? window)
+    private object?[] CreateGroupRow(object?[] state, KeyWindow? window)
     {
         var row = new object?[state.Length + 2];
-        state.AsSpan(0, _groups.Count).CopyTo(row);
+        state.AsSpan(0, _groupingExpressions.Count).CopyTo(row);
         for (var i = 0; i < _aggregates.Count; i++)
         {
-            row[_groups.Count + i] = _aggregates[i].Aggregate.Finish(state[_groups.Count + i]);
+            row[_groupingExpressions.Count + i] = _aggregates[i].Aggregate.Finish(state[_groupingExpressions.Count + i]);
         }
 
         row[^2] = window?.Start;
@@ -390,9 +390,9 @@ internal sealed class GroupPlanner
     /// <summary>Replaces grouping expressions and aggregate calls with references to the group's state.</summary>
     /// <param name="takesAliases">Whether a name that is not part of a grouping expression or an aggregate may be an alias of a result.</param>
     /// <exception cref="SqlException">The expression uses a column that is neither grouped nor aggregated.</exception>
-    private Expression Rewrite(Expression expression, bool takesAliases = false) => expression.ReplaceColumns(part =>
+    private Expression ReplaceWithGroupColumns(Expression expression, bool takesAliases = false) => expression.ReplaceColumns(part =>
     {
-        var text = ExpressionText.Of(_input.Plain(part));
+        var text = ExpressionText.Of(_input.QualifyColumns(part));
         var group = _groupTexts.IndexOf(text);
         if (group >= 0)
         {
@@ -410,19 +410,19 @@ internal sealed class GroupPlanner
             return null;
         }
 
-        if (IsBound(reference))
+        if (IsWindowBound(reference))
         {
             return new ColumnReference(null, reference.Name);
         }
 
         if (takesAliases && SelectAliases.Find(_query, reference) is { } aliased)
         {
-            return Rewrite(aliased);
+            return ReplaceWithGroupColumns(aliased);
         }
 
         if (_input.Scope.TryFind(reference) is null)
         {
-            throw _input.Scope.Unresolved(reference);
+            throw _input.Scope.CreateUnresolvedError(reference);
         }
 
         throw new SqlException(

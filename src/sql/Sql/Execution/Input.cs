@@ -57,7 +57,7 @@ internal abstract class Input
     public abstract KTable<SqlKey, object?[]> Table(StreamsBuilder builder);
 
     /// <summary>Qualifies every column reference in the same way, so that equivalent expressions compare equal.</summary>
-    public Expression Plain(Expression expression) => expression.Replace(part =>
+    public Expression QualifyColumns(Expression expression) => expression.Replace(part =>
     {
         if (part is ColumnReference reference && Scope.TryFind(reference) is { } column)
         {
@@ -68,7 +68,7 @@ internal abstract class Input
     });
 
     /// <summary>Serializes keys so that each goes to the same partition as in <paramref name="partitioning"/>.</summary>
-    protected ISerde<SqlKey> KeysAs(Source? partitioning)
+    protected ISerde<SqlKey> CreateKeySerde(Source? partitioning)
     {
         if (partitioning is null)
         {

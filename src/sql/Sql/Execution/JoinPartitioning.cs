@@ -34,7 +34,7 @@ internal sealed record JoinPartitioning(Source? Source, ISerde<SqlKey> Keys)
     }
 
     /// <summary>Whether the records of a side are already partitioned in this way.</summary>
-    public bool Has(JoinSide side)
+    public bool IsSatisfiedBy(JoinSide side)
     {
         if (!side.IsKey)
         {

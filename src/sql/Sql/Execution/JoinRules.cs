@@ -6,7 +6,7 @@ namespace Milena.Sql.Execution;
 /// <param name="isForeign">Whether it is a foreign-key join: rows of the left table refer to rows of the right table.</param>
 internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause, bool isForeign)
 {
-    private string Names => $"{left.Input.Sources[^1].Name} {clause.Kind} {right.Input.Source.Name}";
+    private string JoinText => $"{left.Input.Sources[^1].Name} {clause.Kind} {right.Input.Source.Name}";
 
     /// <summary>The kind of the join as SQL spells it.</summary>
     private string KindText => clause.Kind == "OUTER" ? "FULL OUTER" : clause.Kind;
@@ -16,7 +16,7 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
     {
         var condition = $"{ExpressionText.Of(on.Left)} = {ExpressionText.Of(on.Right)}";
         CheckWindows(partitioning);
-        CheckKinds();
+        CheckStreamAndTableCombination();
         if (right.Input.IsTable && !right.IsKey)
         {
             if (left.Input.IsTable)
@@ -32,7 +32,7 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
 
         if (isForeign && clause.Kind is "OUTER" or "RIGHT")
         {
-            throw new SqlException($"A join by foreign key cannot be a {KindText} JOIN ({Names}). Use JOIN or LEFT JOIN.");
+            throw new SqlException($"A join by foreign key cannot be a {KindText} JOIN ({JoinText}). Use JOIN or LEFT JOIN.");
         }
 
         if (isForeign && left.Input is JoinedInput)
@@ -49,13 +49,13 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
         }
     }
 
-    private void CheckKinds()
+    private void CheckStreamAndTableCombination()
     {
         var isLeftTable = left.Input.IsTable;
         var isRightTable = right.Input.IsTable;
         if (isLeftTable && !isRightTable)
         {
-            throw new SqlException($"A table cannot be on the left of a stream ({Names}). Put the stream first.");
+            throw new SqlException($"A table cannot be on the left of a stream ({JoinText}). Put the stream first.");
         }
 
         if (!isLeftTable && !isRightTable && clause.Before is null)
@@ -75,7 +75,7 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
         {
             throw new SqlException(
                 $"Only the stream's rows drive a join with a table, so it cannot be a {KindText} JOIN "
-                    + $"({Names}). Use JOIN or LEFT JOIN.");
+                    + $"({JoinText}). Use JOIN or LEFT JOIN.");
         }
     }
 
@@ -88,7 +88,7 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
         {
             static string DescribeWindow(WindowClause? window) => window?.Kind ?? "not";
             throw new SqlException(
-                $"Both sides of a join need windows in their keys, or neither: `{NameOf(left)}` is {DescribeWindow(leftWindow)} windowed, and `{NameOf(right)}` "
+                $"Both sides of a join need windows in their keys, or neither: `{GetSourceAlias(left)}` is {DescribeWindow(leftWindow)} windowed, and `{GetSourceAlias(right)}` "
                     + $"is {DescribeWindow(rightWindow)} windowed.");
         }
 
@@ -110,9 +110,9 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
         var needsKeyConversion = partitioning.Source is not null && !haveSameKeyBytes;
         if (!left.IsKey || !right.IsKey || needsKeyConversion)
         {
-            throw QueryRules.NoPartitioningOfWindows();
+            throw QueryRules.CreateWindowedRepartitionError();
         }
     }
 
-    private static string NameOf(JoinSide side) => side.Expression.All.OfType<ColumnReference>().Select(side.Input.Scope.TryFind).First()!.Source!;
+    private static string GetSourceAlias(JoinSide side) => side.Expression.All.OfType<ColumnReference>().Select(side.Input.Scope.TryFind).First()!.Source!;
 }

@@ -17,10 +17,10 @@ internal sealed class JoinSide(Input input, Expression expression, string name, 
 
     /// <summary>Whether the join expression is already the key of the rows.</summary>
     public bool IsKey { get; } =
-        input.SameAsKey.Any(key => ExpressionText.Of(key) == ExpressionText.Of(input.Plain(expression)));
+        input.SameAsKey.Any(key => ExpressionText.Of(key) == ExpressionText.Of(input.QualifyColumns(expression)));
 
     /// <summary>The expressions that have the value of the result's key.</summary>
-    public IReadOnlyList<Expression> SameAsKey => IsKey ? input.SameAsKey : [input.Plain(expression)];
+    public IReadOnlyList<Expression> SameAsKey => IsKey ? input.SameAsKey : [input.QualifyColumns(expression)];
 
     /// <summary>
     /// The records, keyed by the join expression and co-partitioned with the other side. Records with a null key are dropped,
@@ -28,13 +28,13 @@ internal sealed class JoinSide(Input input, Expression expression, string name, 
     /// </summary>
     /// <param name="topic">The name of the repartition topic, if one is needed.</param>
     /// <param name="isOuter">Whether the join gives results for rows of this side that have no partner.</param>
-    public KStream<SqlKey, object?[]> Stream(StreamsBuilder builder, JoinPartitioning partitioning, string topic, bool isOuter)
+    public KStream<SqlKey, object?[]> BuildStream(StreamsBuilder builder, JoinPartitioning partitioning, string topic, bool isOuter)
     {
         var rows = input.Stream(builder);
         if (IsKey)
         {
-            var keyed = rows.Filter((key, row) => HasKey(key, row, isNullReported: row is not null));
-            if (partitioning.Has(this))
+            var keyed = rows.Filter((key, row) => CheckKeyNotNull(key, row, isNullReported: row is not null));
+            if (partitioning.IsSatisfiedBy(this))
             {
                 return keyed;
             }
@@ -44,15 +44,15 @@ internal sealed class JoinSide(Input input, Expression expression, string name, 
 
         var on = On;
         return rows.Filter((_, row) => row is not null)
-            .SelectKey((_, row) => Planner.KeyOf([on], row)!)
-            .Filter((key, row) => HasKey(key, row, isOuter))
+            .SelectKey((_, row) => Planner.EvaluateKey([on], row)!)
+            .Filter((key, row) => CheckKeyNotNull(key, row, isOuter))
             .Repartition(keys: partitioning.Keys, values: input.Rows, name: topic);
     }
 
-    /// <summary>As <see cref="Stream"/>, for a table.</summary>
-    public KTable<SqlKey, object?[]> Table(StreamsBuilder builder, JoinPartitioning partitioning)
+    /// <summary>As <see cref="BuildStream"/>, for a table.</summary>
+    public KTable<SqlKey, object?[]> BuildTable(StreamsBuilder builder, JoinPartitioning partitioning)
     {
-        if (partitioning.Has(this))
+        if (partitioning.IsSatisfiedBy(this))
         {
             return input.Table(builder);
         }
@@ -67,7 +67,7 @@ internal sealed class JoinSide(Input input, Expression expression, string name, 
         });
     }
 
-    private bool HasKey(SqlKey? key, object?[]? row, bool isNullReported)
+    private bool CheckKeyNotNull(SqlKey? key, object?[]? row, bool isNullReported)
     {
         if (key is not null)
         {
@@ -76,7 +76,7 @@ internal sealed class JoinSide(Input input, Expression expression, string name, 
 
         if (isNullReported)
         {
-            RowProblems.LeftOut("the key of the join is null", expression, row);
+            RowProblems.ReportDroppedRow("the key of the join is null", expression, row);
         }
         else
         {

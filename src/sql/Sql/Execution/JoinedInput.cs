@@ -19,10 +19,10 @@ internal sealed class JoinedInput : Input
     private readonly string _name;
 
     /// <summary>Columns with the values of the record's key; empty where only the key itself has them.</summary>
-    private readonly List<ColumnReference> _keys;
+    private readonly List<ColumnReference> _keyColumns;
 
     /// <summary>A synthetic key column, used if no source column has the key's values.</summary>
-    private readonly ScopeColumn? _ownKey;
+    private readonly ScopeColumn? _syntheticKey;
 
     /// <param name="prefix">
     /// The name prefix of topics and stores. Empty for the last join, whose result the query sees. Only that join can have a synthetic key column.
@@ -51,24 +51,24 @@ internal sealed class JoinedInput : Input
         if (IsForeign)
         {
             SameAsKey = left.SameAsKey;
-            _keys = [];
+            _keyColumns = [];
         }
         else
         {
             // In a full outer join, either side may be null, so neither always equals the key.
             SameAsKey = clause.Kind == "OUTER" ? [] : [.. _leftSide.SameAsKey, .. _rightSide.SameAsKey];
-            _keys = [.. SameAsKey.OfType<ColumnReference>().Distinct()];
+            _keyColumns = [.. SameAsKey.OfType<ColumnReference>().Distinct()];
         }
 
         Selectable = [.. left.Selectable.Where(column => column.Source is not null), .. right.Selectable];
         SelectableWithoutKey = [.. left.SelectableWithoutKey.Where(column => column.Source is not null), .. right.SelectableWithoutKey];
         IReadOnlyList<ScopeColumn> columns = [.. left.Scope.Columns, .. right.Scope.Columns];
         var isLastJoin = prefix.Length == 0;
-        if (isLastJoin && !IsForeign && _keys.Count == 0)
+        if (isLastJoin && !IsForeign && _keyColumns.Count == 0)
         {
-            _ownKey = new ScopeColumn(null, FreeName(columns), _leftSide.On.Type!);
-            Selectable = [_ownKey, .. Selectable];
-            columns = [.. columns, _ownKey];
+            _syntheticKey = new ScopeColumn(null, FindUnusedKeyName(columns), _leftSide.On.Type!);
+            Selectable = [_syntheticKey, .. Selectable];
+            columns = [.. columns, _syntheticKey];
         }
 
         Scope = new Scope(columns);
@@ -98,7 +98,7 @@ internal sealed class JoinedInput : Input
                 return _left.Keys;
             }
 
-            var alternatives = _ownKey is null ? _keys : [new ColumnReference(null, _ownKey.Name)];
+            var alternatives = _syntheticKey is null ? _keyColumns : [new ColumnReference(null, _syntheticKey.Name)];
             return [alternatives];
         }
     }
@@ -121,15 +121,15 @@ internal sealed class JoinedInput : Input
         }
 
         var leftTopic = _right.IsTable ? _name : $"{_name}-left";
-        var left = _leftSide.Stream(builder, _partitioning, leftTopic, isOuter: _clause.Kind is "LEFT" or "OUTER");
+        var left = _leftSide.BuildStream(builder, _partitioning, leftTopic, isOuter: _clause.Kind is "LEFT" or "OUTER");
         if (_right.IsTable)
         {
-            var table = _rightSide.Table(builder, _partitioning);
-            var joined = _clause.Kind == "LEFT" ? left.LeftJoin(table, Merge) : left.Join(table, Merge);
-            return WithKey(joined);
+            var table = _rightSide.BuildTable(builder, _partitioning);
+            var joined = _clause.Kind == "LEFT" ? left.LeftJoin(table, ConcatenateRows) : left.Join(table, ConcatenateRows);
+            return AppendSyntheticKey(joined);
         }
 
-        var right = _rightSide.Stream(builder, _partitioning, $"{_name}-right", _clause.Kind is "RIGHT" or "OUTER");
+        var right = _rightSide.BuildStream(builder, _partitioning, $"{_name}-right", _clause.Kind is "RIGHT" or "OUTER");
         var windows = CreateJoinWindows();
         var stores = new StreamJoined<SqlKey, object?[], object?[]>
         {
@@ -138,13 +138,13 @@ internal sealed class JoinedInput : Input
             Values = _left.Rows,
             OtherValues = _right.Rows
         };
-        return WithKey(_clause.Kind switch
+        return AppendSyntheticKey(_clause.Kind switch
         {
-            "LEFT" => left.LeftJoin(right, Merge, windows, stores),
+            "LEFT" => left.LeftJoin(right, ConcatenateRows, windows, stores),
             "RIGHT" =>
-                right.LeftJoin(left, (row, other) => Merge(other, row), windows, stores with { Values = _right.Rows, OtherValues = _left.Rows }),
-            "OUTER" => left.OuterJoin(right, Merge, windows, stores),
-            _ => left.Join(right, Merge, windows, stores),
+                right.LeftJoin(left, (row, other) => ConcatenateRows(other, row), windows, stores with { Values = _right.Rows, OtherValues = _left.Rows }),
+            "OUTER" => left.OuterJoin(right, ConcatenateRows, windows, stores),
+            _ => left.Join(right, ConcatenateRows, windows, stores),
         });
     }
 
@@ -155,17 +155,17 @@ internal sealed class JoinedInput : Input
             return JoinByForeignKey(builder);
         }
 
-        var left = _leftSide.Table(builder, _partitioning);
-        var right = _rightSide.Table(builder, _partitioning);
+        var left = _leftSide.BuildTable(builder, _partitioning);
+        var right = _rightSide.BuildTable(builder, _partitioning);
 
         var joined = _clause.Kind switch
         {
-            "LEFT" => left.LeftJoin(right, Merge),
-            "RIGHT" => right.LeftJoin(left, (row, other) => Merge(other, row)),
-            "OUTER" => left.OuterJoin(right, Merge),
-            _ => left.Join(right, Merge),
+            "LEFT" => left.LeftJoin(right, ConcatenateRows),
+            "RIGHT" => right.LeftJoin(left, (row, other) => ConcatenateRows(other, row)),
+            "OUTER" => left.OuterJoin(right, ConcatenateRows),
+            _ => left.Join(right, ConcatenateRows),
         };
-        return _ownKey is null ? joined : joined.MapValues((key, row) => (object?[])[.. row, key.Values[0]]);
+        return _syntheticKey is null ? joined : joined.MapValues((key, row) => (object?[])[.. row, key.Values[0]]);
     }
 
     private static Binary RequireEquality(Expression condition) => condition switch
@@ -179,12 +179,12 @@ internal sealed class JoinedInput : Input
 
     private static (Expression Left, Expression Right) AssignOperandsToSides(Binary on, Input left, Input right)
     {
-        if (IsOf(on.Right, left) && IsOf(on.Left, right))
+        if (ReadsOnlyFrom(on.Right, left) && ReadsOnlyFrom(on.Left, right))
         {
             return (on.Right, on.Left);
         }
 
-        if (IsOf(on.Left, left) && IsOf(on.Right, right))
+        if (ReadsOnlyFrom(on.Left, left) && ReadsOnlyFrom(on.Right, right))
         {
             return (on.Left, on.Right);
         }
@@ -193,13 +193,13 @@ internal sealed class JoinedInput : Input
             $"ON needs the columns of one source before = and those of the other after it, unlike {ExpressionText.Of(on)}.");
     }
 
-    private static bool IsOf(Expression expression, Input input)
+    private static bool ReadsOnlyFrom(Expression expression, Input input)
     {
         var columns = expression.All.OfType<ColumnReference>().ToList();
         return columns.Count > 0 && columns.TrueForAll(column => input.Scope.TryFind(column) is not null);
     }
 
-    private static string FreeName(IReadOnlyList<ScopeColumn> columns)
+    private static string FindUnusedKeyName(IReadOnlyList<ScopeColumn> columns)
     {
         const string Name = "ROWKEY";
         var name = Name;
@@ -234,7 +234,7 @@ internal sealed class JoinedInput : Input
     {
         // Rows of the left table look up rows of the right table in the partition that the join's partitioning assigns.
         var left = _left.Table(builder);
-        var right = _rightSide.Table(builder, _partitioning);
+        var right = _rightSide.BuildTable(builder, _partitioning);
         var store = new Materialized<SqlKey, object?[]>
         {
             Name = $"{_name}-Materialize",
@@ -243,15 +243,15 @@ internal sealed class JoinedInput : Input
         };
         if (_clause.Kind == "LEFT")
         {
-            return left.LeftJoin(right, ExtractForeignKey, Merge, store, _name);
+            return left.LeftJoin(right, ExtractForeignKey, ConcatenateRows, store, _name);
         }
 
-        return left.Join(right, ExtractForeignKey, Merge, store, _name);
+        return left.Join(right, ExtractForeignKey, ConcatenateRows, store, _name);
     }
 
     private SqlKey? ExtractForeignKey(SqlKey key, object?[] row)
     {
-        var foreignKey = Planner.KeyOf([_leftSide.On], row);
+        var foreignKey = Planner.EvaluateKey([_leftSide.On], row);
         if (foreignKey is null && _clause.Kind != "LEFT")
         {
             RowProblems.Report(RowProblems.TakeFailure(row, _leftSide.Expression));
@@ -260,9 +260,9 @@ internal sealed class JoinedInput : Input
         return foreignKey;
     }
 
-    private object?[] Merge(object?[]? left, object?[]? right) =>
+    private object?[] ConcatenateRows(object?[]? left, object?[]? right) =>
         [.. left ?? new object?[_left.Scope.Columns.Count], .. right ?? new object?[_right.Scope.Columns.Count]];
 
-    private KStream<SqlKey, object?[]> WithKey(KStream<SqlKey, object?[]> rows) =>
-        _ownKey is null ? rows : rows.MapValues((key, row) => (object?[])[.. row, key.Values[0]]);
+    private KStream<SqlKey, object?[]> AppendSyntheticKey(KStream<SqlKey, object?[]> rows) =>
+        _syntheticKey is null ? rows : rows.MapValues((key, row) => (object?[])[.. row, key.Values[0]]);
 }

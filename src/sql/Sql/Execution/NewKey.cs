@@ -29,7 +29,7 @@ internal sealed class NewKey
             var column = expression switch
             {
                 ColumnReference reference => input.Scope.TryFind(reference)!,
-                _ => new ScopeColumn(null, Projection.NameOf(expression, usedNames, ref nextNumber), type),
+                _ => new ScopeColumn(null, Projection.GenerateName(expression, usedNames, ref nextNumber), type),
             };
             _parts.Add((expression, column));
         }
@@ -45,7 +45,7 @@ internal sealed class NewKey
             return
             [
                 .. keys,
-                .. _input.SelectableWithoutKey.Except(keys).Where(column => _input is JoinedInput || !QueryRules.IsOfEachRecord(column.Name))
+                .. _input.SelectableWithoutKey.Except(keys).Where(column => _input is JoinedInput || !QueryRules.IsPseudocolumn(column.Name))
             ];
         }
     }
@@ -74,7 +74,7 @@ internal sealed class NewKey
         {
             if (row is not null)
             {
-                return Planner.KeyOf(parts, row);
+                return Planner.EvaluateKey(parts, row);
             }
 
             var keyOnlyRow = new object?[_input.Scope.Columns.Count];
@@ -83,7 +83,7 @@ internal sealed class NewKey
                 keyOnlyRow[oldKeyColumns[i]] = key?.Values[i];
             }
 
-            return Planner.KeyOf(partsFromOldKey, keyOnlyRow);
+            return Planner.EvaluateKey(partsFromOldKey, keyOnlyRow);
         };
     }
 

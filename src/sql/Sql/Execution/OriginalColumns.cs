@@ -11,32 +11,32 @@ namespace Milena.Sql.Execution;
 /// </remarks>
 internal sealed class OriginalColumns(IReadOnlyList<ScopeColumn> original, IReadOnlyList<ScopeColumn> current) : ISerde<object?[]>
 {
-    private readonly RowSerde _rows = new([.. original.Select(column => column.Type)]);
+    private readonly RowSerde _originalSerde = new([.. original.Select(column => column.Type)]);
 
     /// <summary>The current position of each original column in a row; -1 for a header column that the source no longer has.</summary>
-    private readonly int[] _places =
+    private readonly int[] _currentIndexes =
         [.. original.Select(column => current.ToList().FindIndex(scopeColumn => (scopeColumn.Name, scopeColumn.Type) == (column.Name, column.Type)))];
 
     public void Write(object?[] value, IBufferWriter<byte> destination)
     {
-        var written = new object?[_places.Length];
+        var written = new object?[_currentIndexes.Length];
         for (var i = 0; i < written.Length; i++)
         {
-            written[i] = _places[i] < 0 ? null : value[_places[i]];
+            written[i] = _currentIndexes[i] < 0 ? null : value[_currentIndexes[i]];
         }
 
-        _rows.Write(written, destination);
+        _originalSerde.Write(written, destination);
     }
 
     public object?[] Read(ReadOnlySpan<byte> bytes)
     {
-        var written = _rows.Read(bytes);
+        var written = _originalSerde.Read(bytes);
         var row = new object?[current.Count];
         for (var i = 0; i < written.Length; i++)
         {
-            if (_places[i] >= 0)
+            if (_currentIndexes[i] >= 0)
             {
-                row[_places[i]] = written[i];
+                row[_currentIndexes[i]] = written[i];
             }
         }
 

@@ -32,7 +32,7 @@ internal sealed record PlannedQuery(
         var stream = Results;
         if (RowTime.Of(sink) is { } time)
         {
-            stream = stream.ProcessValues(time.Writer);
+            stream = stream.ProcessValues(time.CreateWriter);
         }
 
         if (format.IsBare)
@@ -55,11 +55,11 @@ internal sealed record PlannedQuery(
             return;
         }
 
-        stream.To(sink.Topic, keySerde, format, (topic, key, _, partitions) => PartitionOf(key, keys, topic, partitions));
+        stream.To(sink.Topic, keySerde, format, (topic, key, _, partitions) => PartitionWithoutWindow(key, keys, topic, partitions));
     }
 
     /// <summary>Partitions by the key without its window, so that all windows of a key are in one partition, as in Kafka Streams.</summary>
-    private static int? PartitionOf(SqlKey? key, RowFormat keys, string topic, int partitions)
+    private static int? PartitionWithoutWindow(SqlKey? key, RowFormat keys, string topic, int partitions)
     {
         if (key is null)
         {

@@ -20,8 +20,8 @@ internal sealed class Planner(
     /// <exception cref="SqlException">The query is invalid, or is of a kind that is not supported yet.</exception>
     public PlannedQuery Plan(Query query, Source? into = null, bool isForReader = false, Source? firstSource = null)
     {
-        var input = InputOf(query);
-        query = SelectAliases.InKeys(query, input.Scope.Columns);
+        var input = CreateInput(query);
+        query = SelectAliases.ResolveInKeys(query, input.Scope.Columns);
         var rules = new QueryRules(query, input, functions);
         if (isForReader && query.GroupBy.Count == 0 && rules.Aggregate is not null)
         {
@@ -34,12 +34,12 @@ internal sealed class Planner(
         var newKey = query.PartitionBy.Count == 0 ? null : new NewKey(query.PartitionBy, input, functions);
         var starColumns = GetStarColumns(query, input, newKey, isForReader);
         var items = Projection.Of(query.Items, input.Scope, starColumns, functions);
-        items = Fit(newKey?.Resolve(items) ?? items, into);
+        items = ApplyTargetTypes(newKey?.Resolve(items) ?? items, into);
         var names = items.ConvertAll(item => item.Name);
         var keys = new List<int?>();
         if (isForReader)
         {
-            (items, keys) = WithKey(items, input, GetKeyExpressions(query, input, newKey));
+            (items, keys) = PrependKeyColumns(items, input, GetKeyExpressions(query, input, newKey));
         }
         else
         {
@@ -58,7 +58,7 @@ internal sealed class Planner(
         }
         else
         {
-            planned = PlanStream(input, newKey, items, where, QueryRules.ColumnsOf(query, items));
+            planned = PlanStream(input, newKey, items, where, QueryRules.GetReferencedColumns(query, items));
         }
 
         if (planned.Values.Count <= 0)
@@ -70,14 +70,14 @@ internal sealed class Planner(
     }
 
     /// <summary>Evaluates an expression for a row. If that fails, only this value is null; the other columns are not affected.</summary>
-    internal static object? Try(Compiled value, object?[] row) => value.EvaluateOrNull(row, value.Source);
+    internal static object? EvaluateOrNull(Compiled value, object?[] row) => value.EvaluateOrNull(row, value.Source);
 
-    internal static object?[] Results(List<Compiled> values, object?[] row)
+    internal static object?[] EvaluateAll(List<Compiled> values, object?[] row)
     {
         var results = values.Count == 0 ? [] : new object?[values.Count];
         for (var i = 0; i < results.Length; i++)
         {
-            results[i] = Try(values[i], row);
+            results[i] = EvaluateOrNull(values[i], row);
         }
 
         return results;
@@ -85,14 +85,14 @@ internal sealed class Planner(
 
     /// <summary>Evaluates a condition. A row that does not satisfy it because a part of it has failed is reported as dropped.</summary>
     /// <param name="report">Null for the listener of <see cref="RowProblems"/>.</param>
-    internal static bool Holds(Compiled? condition, object?[]? row, Action<RowProblem?>? report = null)
+    internal static bool IsSatisfied(Compiled? condition, object?[]? row, Action<RowProblem?>? report = null)
     {
         if (condition is null)
         {
             return true;
         }
 
-        if (row is not null && Try(condition, row) is true)
+        if (row is not null && EvaluateOrNull(condition, row) is true)
         {
             return true;
         }
@@ -103,12 +103,12 @@ internal sealed class Planner(
     }
 
     /// <returns>Null if the only key column is null. A key with several columns exists even if all of them are null.</returns>
-    internal static SqlKey? KeyOf(IReadOnlyList<Compiled> keys, object?[] row)
+    internal static SqlKey? EvaluateKey(IReadOnlyList<Compiled> keys, object?[] row)
     {
         var values = new object?[keys.Count];
         for (var i = 0; i < values.Length; i++)
         {
-            values[i] = Try(keys[i], row);
+            values[i] = EvaluateOrNull(keys[i], row);
         }
 
         return values is [] or [null] ? null : new SqlKey(values);
@@ -132,7 +132,7 @@ internal sealed class Planner(
             return input.Selectable;
         }
 
-        return [.. input.Selectable.Where(column => !QueryRules.IsBound(column.Name))];
+        return [.. input.Selectable.Where(column => !QueryRules.IsWindowBound(column.Name))];
     }
 
     /// <returns>For each key column of the result, the expressions that have its value.</returns>
@@ -153,7 +153,7 @@ internal sealed class Planner(
 
     /// <summary>For a push query: puts the key columns first, and turns all selected columns into value columns.</summary>
     /// <returns>The columns, and for each selected column the index of the key column that it repeats.</returns>
-    private static (List<ResultItem> Items, List<int?> Keys) WithKey(
+    private static (List<ResultItem> Items, List<int?> Keys) PrependKeyColumns(
         List<ResultItem> items, Input input, IReadOnlyList<IReadOnlyList<Expression>> key)
     {
         var keyTexts = key.Select(alternatives => alternatives.Select(Normalize).ToList()).ToList();
@@ -176,10 +176,10 @@ internal sealed class Planner(
 
         return (columns, repeatedKeys);
 
-        string Normalize(Expression expression) => ExpressionText.Of(input.Plain(expression));
+        string Normalize(Expression expression) => ExpressionText.Of(input.QualifyColumns(expression));
     }
 
-    private static List<(Column Column, Compiled Value)> Columns(List<ResultItem> items, ExpressionCompiler compiler)
+    private static List<(Column Column, Compiled Value)> CompileColumns(List<ResultItem> items, ExpressionCompiler compiler)
     {
         var columns = new List<(Column Column, Compiled Value)>();
         foreach (var item in items)
@@ -197,7 +197,7 @@ internal sealed class Planner(
     /// Casts numeric literals to the decimal type of the target column at the same position. NULL and incomplete constructors take the type of
     /// the value column with their name.
     /// </summary>
-    private static List<ResultItem> Fit(List<ResultItem> items, Source? into)
+    private static List<ResultItem> ApplyTargetTypes(List<ResultItem> items, Source? into)
     {
         var columns = into?.Keys.Concat(into.Values).ToList() ?? [];
         return [.. items.Select(ApplyTargetType)];
@@ -224,14 +224,14 @@ internal sealed class Planner(
         var tableCalls = new TableCalls(items, input.Scope, functions);
         var compiler = new ExpressionCompiler(tableCalls.Scope, functions);
         var keyRole = newKey is null ? input.KeyRole : "partitioning expression";
-        var (keys, values) = ResultKeys.Divide(tableCalls.Items, newKey?.Wanted ?? input.Keys, input, keyRole);
-        var keyColumns = Columns(keys, compiler);
-        var valueColumns = Columns(values, compiler);
+        var (keys, values) = ResultKeys.SplitKeysAndValues(tableCalls.Items, newKey?.Wanted ?? input.Keys, input, keyRole);
+        var keyColumns = CompileColumns(keys, compiler);
+        var valueColumns = CompileColumns(values, compiler);
         var builder = new StreamsBuilder();
         var rows = input.Stream(builder, readColumns);
         if (where is not null)
         {
-            rows = rows.Filter((_, row) => Holds(where, row));
+            rows = rows.Filter((_, row) => IsSatisfied(where, row));
         }
 
         rows = tableCalls.Expand(rows);
@@ -242,7 +242,7 @@ internal sealed class Planner(
         }
 
         var compiledValues = valueColumns.ConvertAll(column => column.Value);
-        var results = rows.MapValues(row => row is null ? null! : Results(compiledValues, row));
+        var results = rows.MapValues(row => row is null ? null! : EvaluateAll(compiledValues, row));
         return new PlannedQuery(
             builder,
             IsTable: false,
@@ -256,18 +256,18 @@ internal sealed class Planner(
     private PlannedQuery PlanTable(Input input, List<ResultItem> items, Compiled? where)
     {
         var compiler = new ExpressionCompiler(input.Scope, functions);
-        var (keys, values) = ResultKeys.Divide(items, input.Keys, input, input.KeyRole);
-        var keyColumns = Columns(keys, compiler);
-        var valueColumns = Columns(values, compiler);
+        var (keys, values) = ResultKeys.SplitKeysAndValues(items, input.Keys, input, input.KeyRole);
+        var keyColumns = CompileColumns(keys, compiler);
+        var valueColumns = CompileColumns(values, compiler);
         var compiledValues = valueColumns.ConvertAll(column => column.Value);
         var builder = new StreamsBuilder();
         var table = input.Table(builder);
         if (where is not null)
         {
-            table = table.Filter((_, row) => Holds(where, row));
+            table = table.Filter((_, row) => IsSatisfied(where, row));
         }
 
-        var results = table.MapValues(row => Results(compiledValues, row)).ToStream();
+        var results = table.MapValues(row => EvaluateAll(compiledValues, row)).ToStream();
         return new PlannedQuery(
             builder,
             IsTable: true,
@@ -278,16 +278,16 @@ internal sealed class Planner(
             results);
     }
 
-    private Input InputOf(Query query)
+    private Input CreateInput(Query query)
     {
         var requiresTimes = "true".Equals(
             functions.Settings.GetValueOrDefault("ksql.timestamp.throw.on.invalid"), StringComparison.OrdinalIgnoreCase);
         // Pseudocolumns such as ROWTIME are also needed with PARTITION BY, because a star on a repartitioned join includes them.
         var needsPseudocolumns = query.PartitionBy.Count > 0
-            || QueryRules.ExpressionsOf(query)
+            || QueryRules.GetExpressions(query)
                 .SelectMany(expression => expression.All)
                 .OfType<ColumnReference>()
-                .Any(column => QueryRules.IsOfEachRecord(column.Name));
+                .Any(column => QueryRules.IsPseudocolumn(column.Name));
         string? firstName = null;
         if (query.Joins.Count > 0)
         {

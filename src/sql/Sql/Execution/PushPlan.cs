@@ -14,10 +14,10 @@ internal sealed class PushPlan
 
     private readonly PlannedQuery? _query;
     private readonly PlannedView? _view;
-    private readonly SavedView? _saved;
+    private readonly SavedView? _savedView;
 
     /// <summary>The columns of a view's rows, with the types of its dialect.</summary>
-    private readonly IReadOnlyList<Column> _exact = [];
+    private readonly IReadOnlyList<Column> _exactColumns = [];
 
     private PushPlan(PlannedQuery query)
     {
@@ -29,17 +29,17 @@ internal sealed class PushPlan
     private PushPlan(PlannedView view, SavedView saved, bool hasExactTypes)
     {
         _view = view;
-        _saved = saved;
+        _savedView = saved;
         Sources = view.Sources;
         Column[] diffColumns = HasRowDiff ? [new Column(RowDiff, SqlType.Bigint)] : [];
-        _exact = [.. view.Plan.Keys, .. view.Plan.Values, .. diffColumns];
+        _exactColumns = [.. view.Plan.Keys, .. view.Plan.Values, .. diffColumns];
         if (hasExactTypes || view.Dialect is null)
         {
-            Columns = _exact;
+            Columns = _exactColumns;
         }
         else
         {
-            Columns = [.. _exact.Select(view.Dialect.RecordColumnOf)];
+            Columns = [.. _exactColumns.Select(view.Dialect.RecordColumnOf)];
         }
     }
 
@@ -57,7 +57,7 @@ internal sealed class PushPlan
     /// <exception cref="SqlException">The query is invalid.</exception>
     public static PushPlan Of(Select select, Catalog catalog, FunctionCatalog functions, Action<Source>? check = null)
     {
-        if (select.View is null && ViewRouting.FindLimit(select.Query, catalog, functions, isPush: true) is null)
+        if (select.View is null && ViewRouting.FindPlannerLimitation(select.Query, catalog, functions, isPush: true) is null)
         {
             return new PushPlan(new Planner(catalog.Find, functions).Plan(select.Query, isForReader: true));
         }
@@ -116,7 +116,7 @@ internal sealed class PushPlan
         return new Plan(id, topology, sink, Sources)
         {
             Query = select.Query,
-            View = _saved,
+            View = _savedView,
             Steps = _view?.Steps ?? [],
             Text = select.Text,
             Settings = settings,
@@ -154,11 +154,11 @@ internal sealed class PushPlan
     {
         var builder = new StreamsBuilder();
         var hasKeys = view.Plan.Keys.Count > 0;
-        var converter = ReferenceEquals(Columns, _exact) ? null : view.Dialect;
+        var converter = ReferenceEquals(Columns, _exactColumns) ? null : view.Dialect;
         var results = HasRowDiff ? view.Plan.BuildChanges(builder) : view.Plan.Build(builder);
         results.ForEach((key, values) =>
         {
-            var row = new object?[_exact.Count];
+            var row = new object?[_exactColumns.Count];
             if (hasKeys)
             {
                 key!.Values.AsSpan().CopyTo(row);
@@ -169,7 +169,7 @@ internal sealed class PushPlan
             {
                 for (var i = 0; i < row.Length; i++)
                 {
-                    row[i] = converter.RecordValueOf(row[i], _exact[i].Type);
+                    row[i] = converter.RecordValueOf(row[i], _exactColumns[i].Type);
                 }
             }
 

@@ -8,30 +8,30 @@ namespace Milena.Sql.Execution;
 internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStreamHost host, bool movesStreams = true)
 {
     /// <summary>The prefixes of generated query ids.</summary>
-    private static readonly string[] ReservedIds = ["INSERTQUERY_", "CTAS_", "CSAS_", "CST_"];
+    private static readonly string[] ReservedIdPrefixes = ["INSERTQUERY_", "CTAS_", "CSAS_", "CST_"];
 
     /// <summary>The topic that the results go to.</summary>
-    public static string TopicOf(CreateAs create, SqlSettings settings) =>
+    public static string GetSinkTopic(CreateAs create, SqlSettings settings) =>
         new SourceProperties(create.Properties).Topic ?? settings.TopicPrefix + create.Name;
 
     /// <param name="isTable">Whether the query gives a table.</param>
-    public static SqlException WrongKind(bool isTable) => new(isTable
+    public static SqlException CreateWrongKindError(bool isTable) => new(isTable
         ? "The result of this query is a table. Write CREATE TABLE in place of CREATE STREAM."
         : "The result of this query is a stream. Write CREATE STREAM in place of CREATE TABLE.");
 
     /// <exception cref="SqlException">The statement is invalid.</exception>
     public AddQuery Prepare(CreateAs create)
     {
-        if (movesStreams && ViewRouting.FindLimit(create.Query, catalog, settings.Functions, isPush: false) is { } limit)
+        if (movesStreams && ViewRouting.FindPlannerLimitation(create.Query, catalog, settings.Functions, isPush: false) is { } limit)
         {
-            return new ViewCreation(catalog, settings, host).Prepare(ViewRouter.Convert(create), limit);
+            return new ViewCreation(catalog, settings, host).Prepare(ViewRouter.ToViewStatement(create), limit);
         }
 
         var query = new Planner(catalog.Find, settings.Functions, host.PartitionsOf, movesStreams).Plan(create.Query);
-        CheckTopics(query);
+        CheckSharedTopics(query);
         if (query.IsTable != create.IsTable)
         {
-            throw WrongKind(query.IsTable);
+            throw CreateWrongKindError(query.IsTable);
         }
 
         var properties = new SourceProperties(create.Properties);
@@ -44,10 +44,10 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
         if (movesStreams)
         {
             sink.CheckNesting();
-            new ColumnInference(host.Schemas).Check(sink);
+            new ColumnInference(host.Schemas).CheckSinkColumns(sink);
         }
 
-        PrepareTopic(query, sink, properties);
+        PrepareSinkTopic(query, sink, properties);
         if (movesStreams)
         {
             // Skipped for replayed statements: ksqlDB has already registered the schemas, and writing the first record registers them again.
@@ -57,7 +57,7 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
         return new AddQuery(null, create.Query, sink, CreatesSink: true, create.OrReplace, settings)
         {
             Planned = query,
-            Expected = ColumnsOf(query.From.Sources),
+            Expected = GetSchemasBySourceName(query.From.Sources),
             MovesStreams = movesStreams && create.Query.Joins.Count > 0
         };
     }
@@ -73,20 +73,20 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
         }
 
         var query = new Planner(catalog.Find, settings.Functions, host.PartitionsOf, movesStreams).Plan(insert.Query, sink);
-        CheckTopics(query);
+        CheckSharedTopics(query);
         if (query.From.Sources.FirstOrDefault(ViewRouting.HasNoUsableKey) is { } table)
         {
-            throw ViewRouting.NoUsableKey(table);
+            throw ViewRouting.CreateNoUsableKeyError(table);
         }
 
         CheckSinkAcceptsResults(sink, query);
         var properties = new SourceProperties(insert.Properties);
-        CheckId(properties.QueryId);
-        PrepareTopic(query, sink, properties);
+        CheckQueryId(properties.QueryId);
+        PrepareSinkTopic(query, sink, properties);
         return new AddQuery(properties.QueryId, insert.Query, sink, CreatesSink: false, OrReplace: false, settings)
         {
             Planned = query,
-            Expected = ColumnsOf([.. query.From.Sources, sink]),
+            Expected = GetSchemasBySourceName([.. query.From.Sources, sink]),
             MovesStreams = movesStreams && insert.Query.Joins.Count > 0
         };
     }
@@ -95,7 +95,7 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
     private Source InferSink(CreateAs create, PlannedQuery query, SourceProperties properties)
     {
         var from = query.From.Source;
-        var sink = new Source(create.Name, create.IsTable, TopicOf(create, settings), query.Keys, query.Values)
+        var sink = new Source(create.Name, create.IsTable, GetSinkTopic(create, settings), query.Keys, query.Values)
         {
             KeyFormat = InferKeyFormat(query, from),
             ValueFormat = from.ValueFormat,
@@ -156,7 +156,7 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
     /// Checks a query id. Other users put it into TERMINATE statements, so it must not be able to inject SQL. Not checked for replayed statements.
     /// </summary>
     /// <exception cref="SqlException">The id is not allowed.</exception>
-    private void CheckId(string? id)
+    private void CheckQueryId(string? id)
     {
         if (!movesStreams || id is null)
         {
@@ -168,16 +168,16 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
             throw new SqlException($"'{id}' cannot be a QUERY_ID. Use letters, digits and '_', and not ALL, which stands for every query.");
         }
 
-        if (Array.Exists(ReservedIds, prefix => id.StartsWith(prefix, StringComparison.Ordinal)))
+        if (Array.Exists(ReservedIdPrefixes, prefix => id.StartsWith(prefix, StringComparison.Ordinal)))
         {
             throw new SqlException(
-                $"The QUERY_ID '{id}' begins like the ids that the server gives out ({string.Join(", ", ReservedIds)}). Choose another beginning.");
+                $"The QUERY_ID '{id}' begins like the ids that the server gives out ({string.Join(", ", ReservedIdPrefixes)}). Choose another beginning.");
         }
     }
 
     /// <summary>A topology reads each topic only once, in one format. Not checked for replayed statements.</summary>
     /// <exception cref="SqlException">Two sources with different columns or formats share a topic.</exception>
-    private void CheckTopics(PlannedQuery query)
+    private void CheckSharedTopics(PlannedQuery query)
     {
         if (!movesStreams)
         {
@@ -196,13 +196,13 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
         }
     }
 
-    private static Dictionary<string, string> ColumnsOf(IEnumerable<Source> sources) =>
+    private static Dictionary<string, string> GetSchemasBySourceName(IEnumerable<Source> sources) =>
         sources.DistinctBy(source => source.Name).ToDictionary(source => source.Name, source => source.Schema);
 
-    private void PrepareTopic(PlannedQuery query, Source sink, SourceProperties properties)
+    private void PrepareSinkTopic(PlannedQuery query, Source sink, SourceProperties properties)
     {
         sink.Validate();
-        ViewCreation.Check(sink, catalog);
+        ViewCreation.CheckTopicIsNotShared(sink, catalog);
         if (host.PartitionsOf(sink.Topic) is null)
         {
             var partitions = properties.Partitions ?? host.PartitionsOf(query.From.Source.Topic) ?? 1;

@@ -7,8 +7,8 @@ namespace Milena.Sql.Execution;
 /// <summary>Validates a query before it is planned.</summary>
 internal sealed class QueryRules(Query query, Input input, FunctionCatalog functions)
 {
-    private static readonly string[] OfEachRecord = ["ROWTIME", "ROWPARTITION", "ROWOFFSET"];
-    private static readonly string[] Bounds = ["WINDOWSTART", "WINDOWEND"];
+    private static readonly string[] Pseudocolumns = ["ROWTIME", "ROWPARTITION", "ROWOFFSET"];
+    private static readonly string[] WindowBounds = ["WINDOWSTART", "WINDOWEND"];
 
     /// <summary>The first call of an aggregate function; null where there is none.</summary>
     public Call? Aggregate => SelectedCalls.FirstOrDefault(call => functions.HasAggregate(call.Name));
@@ -19,11 +19,11 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
         .SelectMany(value => value.All)
         .OfType<Call>();
 
-    public static bool IsOfEachRecord(string column) => OfEachRecord.Contains(column);
+    public static bool IsPseudocolumn(string column) => Pseudocolumns.Contains(column);
 
-    public static bool IsBound(string column) => Bounds.Contains(column);
+    public static bool IsWindowBound(string column) => WindowBounds.Contains(column);
 
-    public static IEnumerable<Expression> ExpressionsOf(Query query) =>
+    public static IEnumerable<Expression> GetExpressions(Query query) =>
         query.Items.Select(item => item.Value)
             .Append(query.Where)
             .Append(query.Having)
@@ -34,14 +34,14 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
 
     /// <summary>The names of all columns that a query reads.</summary>
     /// <param name="items">Its results, which include the columns that a star stands for.</param>
-    public static HashSet<string> ColumnsOf(Query query, List<ResultItem> items)
+    public static HashSet<string> GetReferencedColumns(Query query, List<ResultItem> items)
     {
-        var expressions = ExpressionsOf(query).Concat(items.Select(item => item.Value));
+        var expressions = GetExpressions(query).Concat(items.Select(item => item.Value));
         var references = expressions.SelectMany(expression => expression.All).OfType<ColumnReference>();
         return [.. references.Select(reference => reference.Name)];
     }
 
-    public static SqlException NoPartitioningOfWindows() =>
+    public static SqlException CreateWindowedRepartitionError() =>
         new(
             "This query would have to move rows with windowed keys to other partitions, which is not supported. Join on the key as it is, with the "
                 + "same key format and number of partitions on both sides.");
@@ -49,7 +49,7 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
     /// <exception cref="SqlException">Clauses or sources do not fit together.</exception>
     public void Check()
     {
-        functions.CheckNames(ExpressionsOf(query));
+        functions.CheckNames(GetExpressions(query));
         var isAggregate = query.GroupBy.Count > 0;
         var kafkaFormatSources = input.Sources.Where(source => source.ValueFormat == "KAFKA").Select(source => source.Name).ToList();
         if (kafkaFormatSources.Count > 0 && (isAggregate || query.Joins.Count > 0))
@@ -82,10 +82,10 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
 
         if (query.PartitionBy.Count > 0 && input.Window is not null)
         {
-            throw NoPartitioningOfWindows();
+            throw CreateWindowedRepartitionError();
         }
 
-        var callsTableFunction = SelectedCalls.Any(call => functions.HasTable(call.Name));
+        var callsTableFunction = SelectedCalls.Any(call => functions.HasTableFunction(call.Name));
         if (callsTableFunction && isAggregate)
         {
             throw new SqlException("A query cannot both aggregate and call a table function. Split it into two queries.");
@@ -125,7 +125,7 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
         var keepsColumnName = input is SourceInput || reference?.Source is null;
         var columnName = keepsColumnName ? reference?.Name : null;
         var name = alias ?? columnName ?? "";
-        if (!IsOfEachRecord(name) && !IsBound(name))
+        if (!IsPseudocolumn(name) && !IsWindowBound(name))
         {
             return;
         }

@@ -33,8 +33,8 @@ internal static class Replacement
         }
 
         var currentSources = before.Sources.Select(source => catalog.Find(source.Name));
-        var previousQuery = SelectAliases.InKeys(before.Query, before.Sources);
-        var newQuery = SelectAliases.InKeys(change.Query, currentSources);
+        var previousQuery = SelectAliases.ResolveInKeys(before.Query, before.Sources);
+        var newQuery = SelectAliases.ResolveInKeys(change.Query, currentSources);
         CheckStateIsCompatible(previousQuery, newQuery, change.Settings.Functions);
         if (isOld)
         {

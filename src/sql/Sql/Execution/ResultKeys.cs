@@ -9,11 +9,11 @@ internal static class ResultKeys
     /// <param name="wanted">The query must select one expression from each list.</param>
     /// <param name="what">What error messages call these expressions.</param>
     /// <exception cref="SqlException">A part of the key is not selected, or is selected twice.</exception>
-    public static (List<ResultItem> Keys, List<ResultItem> Values) Divide(
+    public static (List<ResultItem> Keys, List<ResultItem> Values) SplitKeysAndValues(
         List<ResultItem> items, IReadOnlyList<IReadOnlyList<Expression>> wanted, Input input, string what)
     {
         var keys = new List<ResultItem>();
-        var itemTexts = items.ConvertAll(item => ExpressionText.Of(input.Plain(item.Value)));
+        var itemTexts = items.ConvertAll(item => ExpressionText.Of(input.QualifyColumns(item.Value)));
         foreach (var candidates in wanted)
         {
             keys.Add(FindKeyItem(candidates));
@@ -26,7 +26,7 @@ internal static class ResultKeys
             foreach (var candidate in candidates)
             {
                 var matches = items
-                    .Where((_, index) => itemTexts[index] == ExpressionText.Of(input.Plain(candidate)))
+                    .Where((_, index) => itemTexts[index] == ExpressionText.Of(input.QualifyColumns(candidate)))
                     .ToList();
                 if (matches.Count == 1)
                 {
@@ -36,27 +36,27 @@ internal static class ResultKeys
                 if (matches.Count > 1)
                 {
                     var names = matches.Select(item => item.Name).Order(StringComparer.Ordinal);
-                    throw Twice($"({DescribeKey(candidate, input)}) as {string.Join(" and ", names)}");
+                    throw CreateDuplicateKeyError($"({DescribeKey(candidate, input)}) as {string.Join(" and ", names)}");
                 }
             }
 
-            throw Missing(wanted, input, what);
+            throw CreateMissingKeyError(wanted, input, what);
         }
     }
 
-    public static SqlException Twice(string which) => new(
+    public static SqlException CreateDuplicateKeyError(string which) => new(
         $"The query selects the key {which}, but a result has each key column once. For a copy in the value, wrap the others in AS_VALUE.");
 
     /// <param name="wanted">The query must select one expression from each list.</param>
     /// <param name="what">What error messages call these expressions.</param>
-    public static SqlException Missing(IReadOnlyList<IReadOnlyList<Expression>> wanted, Input input, string what)
+    public static SqlException CreateMissingKeyError(IReadOnlyList<IReadOnlyList<Expression>> wanted, Input input, string what)
     {
         if (wanted is [{ Count: > 1 } alternatives])
         {
-            return Missing([.. alternatives.Select(FormatExpression)], what, "or");
+            return CreateMissingKeyError([.. alternatives.Select(FormatExpression)], what, "or");
         }
 
-        return Missing([.. wanted.Select(candidates => FormatExpression(candidates[0]))], what, "and");
+        return CreateMissingKeyError([.. wanted.Select(candidates => FormatExpression(candidates[0]))], what, "and");
 
         string FormatExpression(Expression expression)
         {
@@ -70,7 +70,7 @@ internal static class ResultKeys
         }
     }
 
-    private static SqlException Missing(IReadOnlyList<string> names, string what, string conjunction)
+    private static SqlException CreateMissingKeyError(IReadOnlyList<string> names, string what, string conjunction)
     {
         var plural = "";
         var list = names[0];
@@ -90,7 +90,7 @@ internal static class ResultKeys
 
     private static string DescribeKey(Expression expression, Input input)
     {
-        if (input.Plain(expression) is not ColumnReference column)
+        if (input.QualifyColumns(expression) is not ColumnReference column)
         {
             return ExpressionText.Of(expression);
         }

@@ -15,10 +15,10 @@ internal static class RowInsertion
     private const string RowTimeName = "ROWTIME";
 
     /// <summary>The latest time that .NET can represent.</summary>
-    private const long LastMs = 253402300799999;
+    private const long MaxTimestampMs = 253402300799999;
 
     /// <exception cref="SqlException">The values do not fit the columns.</exception>
-    public static InsertedRecord RecordOf(InsertValues insert, Source sink, SqlSettings settings)
+    public static InsertedRecord CreateRecord(InsertValues insert, Source sink, SqlSettings settings)
     {
         CheckWritable(sink);
         var columns = insert.Columns;
@@ -80,14 +80,14 @@ internal static class RowInsertion
         }
 
         var time = (long?)valueOf(new Column(RowTimeName, SqlType.Bigint));
-        if (time is < 0 or > LastMs)
+        if (time is < 0 or > MaxTimestampMs)
         {
             throw new SqlException($"{RowTimeName} is in milliseconds since 1970, until the year 9999. {time} is outside.");
         }
 
         var hasKey = Array.Exists(keys, key => key is not null);
-        var keyBytes = hasKey ? BytesOf(sink.CreateKeyFormat(), keys) : null;
-        var valueBytes = BytesOf(sink.CreateValueFormat(), [.. sink.Values.Select(valueOf)]);
+        var keyBytes = hasKey ? SerializeRow(sink.CreateKeyFormat(), keys) : null;
+        var valueBytes = SerializeRow(sink.CreateValueFormat(), [.. sink.Values.Select(valueOf)]);
         return new InsertedRecord(sink.Topic, keyBytes, valueBytes, time);
     }
 
@@ -110,7 +110,7 @@ internal static class RowInsertion
         }
     }
 
-    private static byte[]? BytesOf(RowFormat format, object?[] values)
+    private static byte[]? SerializeRow(RowFormat format, object?[] values)
     {
         if (format.IsBare && values is [null])
         {
@@ -118,7 +118,7 @@ internal static class RowInsertion
         }
 
         using var budget = StatementBudget.Begin(CancellationToken.None);
-        budget.Add(RowEncoding.BytesOf(values, null));
+        budget.Add(RowEncoding.EstimateBytes(values, null));
         var writer = new ArrayBufferWriter<byte>();
         try
         {

@@ -20,8 +20,8 @@ namespace Milena.Sql.Execution;
 internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
 {
     private const byte NullTag = 0;
-    private const byte Plain = 1;
-    private const byte Wide = 2;
+    private const byte ValueTag = 1;
+    private const byte WideDecimalTag = 2;
 
     private readonly SqlType[] _types = [.. types];
 
@@ -52,25 +52,25 @@ internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
                 destination.Write([NullTag]);
                 break;
             case string text:
-                WriteText(Plain, text, destination);
+                WriteTaggedText(ValueTag, text, destination);
                 break;
             case WideDecimal:
-                WriteText(Wide, value.ToString()!, destination);
+                WriteTaggedText(WideDecimalTag, value.ToString()!, destination);
                 break;
             case long number:
-                WriteLong(number, destination);
+                WriteTaggedLong(number, destination);
                 break;
             case double number:
-                WriteLong(BitConverter.DoubleToInt64Bits(number), destination);
+                WriteTaggedLong(BitConverter.DoubleToInt64Bits(number), destination);
                 break;
             default:
-                destination.Write([Plain]);
-                WriteOther(value, type, destination);
+                destination.Write([ValueTag]);
+                WriteUntaggedValue(value, type, destination);
                 break;
         }
     }
 
-    private static void WriteText(byte tag, string text, IBufferWriter<byte> destination)
+    private static void WriteTaggedText(byte tag, string text, IBufferWriter<byte> destination)
     {
         const int headerLength = 1 + sizeof(int);
         var length = Encoding.UTF8.GetByteCount(text);
@@ -80,15 +80,15 @@ internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
         destination.Advance(headerLength + Encoding.UTF8.GetBytes(text, bytes[headerLength..]));
     }
 
-    private static void WriteLong(long number, IBufferWriter<byte> destination)
+    private static void WriteTaggedLong(long number, IBufferWriter<byte> destination)
     {
         var bytes = destination.GetSpan(1 + sizeof(long));
-        bytes[0] = Plain;
+        bytes[0] = ValueTag;
         BinaryPrimitives.WriteInt64BigEndian(bytes[1..], number);
         destination.Advance(1 + sizeof(long));
     }
 
-    private static void WriteOther(object value, SqlType type, IBufferWriter<byte> destination)
+    private static void WriteUntaggedValue(object value, SqlType type, IBufferWriter<byte> destination)
     {
         switch (value)
         {
@@ -140,7 +140,7 @@ internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
 
     private static object? ReadValue(ref ReadOnlySpan<byte> source, SqlType type)
     {
-        var tag = Take(ref source, 1)[0];
+        var tag = ReadBytes(ref source, 1)[0];
         if (tag == NullTag)
         {
             return null;
@@ -148,8 +148,8 @@ internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
 
         switch (type)
         {
-            case DecimalType when tag == Wide:
-                return Decimals.Parse(Encoding.UTF8.GetString(Take(ref source, ReadInt(ref source))));
+            case DecimalType when tag == WideDecimalTag:
+                return Decimals.Parse(Encoding.UTF8.GetString(ReadBytes(ref source, ReadInt(ref source))));
             case DecimalType:
                 return new decimal([ReadInt(ref source), ReadInt(ref source), ReadInt(ref source), ReadInt(ref source)]);
             case ArrayType array:
@@ -186,29 +186,29 @@ internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
     {
         if (type == SqlType.Boolean)
         {
-            return Take(ref source, 1)[0] == 1;
+            return ReadBytes(ref source, 1)[0] == 1;
         }
 
         if (type == SqlType.Bigint || type == SqlType.Timestamp)
         {
-            return BinaryPrimitives.ReadInt64BigEndian(Take(ref source, sizeof(long)));
+            return BinaryPrimitives.ReadInt64BigEndian(ReadBytes(ref source, sizeof(long)));
         }
 
         if (type == SqlType.Double)
         {
-            return BinaryPrimitives.ReadDoubleBigEndian(Take(ref source, sizeof(double)));
+            return BinaryPrimitives.ReadDoubleBigEndian(ReadBytes(ref source, sizeof(double)));
         }
 
         if (type == SqlType.String)
         {
             var length = ReadInt(ref source);
-            return Encoding.UTF8.GetString(Take(ref source, length));
+            return Encoding.UTF8.GetString(ReadBytes(ref source, length));
         }
 
         if (type == SqlType.Bytes)
         {
             var length = ReadInt(ref source);
-            return Take(ref source, length).ToArray();
+            return ReadBytes(ref source, length).ToArray();
         }
 
         return ReadInt(ref source);
@@ -220,9 +220,9 @@ internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
         destination.Advance(sizeof(int));
     }
 
-    private static int ReadInt(ref ReadOnlySpan<byte> source) => BinaryPrimitives.ReadInt32BigEndian(Take(ref source, sizeof(int)));
+    private static int ReadInt(ref ReadOnlySpan<byte> source) => BinaryPrimitives.ReadInt32BigEndian(ReadBytes(ref source, sizeof(int)));
 
-    private static ReadOnlySpan<byte> Take(ref ReadOnlySpan<byte> source, int count)
+    private static ReadOnlySpan<byte> ReadBytes(ref ReadOnlySpan<byte> source, int count)
     {
         var taken = source[..count];
         source = source[count..];

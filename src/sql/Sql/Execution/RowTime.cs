@@ -10,23 +10,23 @@ internal sealed class RowTime
     /// <summary>Records with this timestamp are skipped.</summary>
     private static readonly DateTimeOffset NoTime = DateTimeOffset.UnixEpoch.AddMilliseconds(-1);
 
-    private readonly string _name;
-    private readonly int _column;
+    private readonly string _columnName;
+    private readonly int _columnIndex;
     private readonly bool _isKey;
     private readonly DatePattern? _pattern;
 
     private RowTime(Source source, string name)
     {
-        _name = name;
+        _columnName = name;
         _isKey = source.Keys.Any(column => column.Name == name);
         var columns = _isKey ? source.Keys : source.Values;
-        _column = columns.ToList().FindIndex(column => column.Name == name);
-        if (_column < 0)
+        _columnIndex = columns.ToList().FindIndex(column => column.Name == name);
+        if (_columnIndex < 0)
         {
             throw new SqlException($"TIMESTAMP names '{name}', and the schema has no such column.");
         }
 
-        var type = columns[_column].Type;
+        var type = columns[_columnIndex].Type;
         if (type == SqlType.String)
         {
             if (source.TimeFormat is null)
@@ -35,7 +35,7 @@ internal sealed class RowTime
                     $"The TIMESTAMP column '{name}' is a STRING. Add TIMESTAMP_FORMAT to say how it is read, such as 'yyyy-MM-dd HH:mm:ss'.");
             }
 
-            _pattern = PatternOf(source.TimeFormat);
+            _pattern = ParsePattern(source.TimeFormat);
         }
         else if (type != SqlType.Bigint && type != SqlType.Timestamp)
         {
@@ -70,7 +70,7 @@ internal sealed class RowTime
         {
             var values = _isKey ? record.Key.Values : record.Value;
             throw new SqlException(
-                $"The column that TIMESTAMP names has no time: {values[_column] ?? "null"}. "
+                $"The column that TIMESTAMP names has no time: {values[_columnIndex] ?? "null"}. "
                     + "With ksql.timestamp.throw.on.invalid=false, such records are left out.");
         }
     }
@@ -78,9 +78,9 @@ internal sealed class RowTime
     /// <summary>
     /// Sets the timestamp of each result from its column. Results without a valid time are dropped; tombstones keep their timestamp.
     /// </summary>
-    public Processor<SqlKey, object?[], SqlKey, object?[]> Writer() => new Stamping(this);
+    public Processor<SqlKey, object?[], SqlKey, object?[]> CreateWriter() => new Stamping(this);
 
-    private static DatePattern PatternOf(string text)
+    private static DatePattern ParsePattern(string text)
     {
         try
         {
@@ -100,7 +100,7 @@ internal sealed class RowTime
             return null;
         }
 
-        var value = _isKey ? record.Key.Values[_column] : record.Value[_column];
+        var value = _isKey ? record.Key.Values[_columnIndex] : record.Value[_columnIndex];
         try
         {
             return value switch
@@ -130,7 +130,7 @@ internal sealed class RowTime
             }
             else
             {
-                RowProblems.Report(new RowProblem(new DropCause("its result has no time from 1970 on", time._name), null, record.Value));
+                RowProblems.Report(new RowProblem(new DropCause("its result has no time from 1970 on", time._columnName), null, record.Value));
             }
         }
     }

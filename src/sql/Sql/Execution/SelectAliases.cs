@@ -18,7 +18,7 @@ internal static class SelectAliases
     }
 
     /// <summary>Replaces the aliases in GROUP BY and PARTITION BY. An input column takes precedence over an alias.</summary>
-    public static Query InKeys(Query query, IEnumerable<ScopeColumn> columns)
+    public static Query ResolveInKeys(Query query, IEnumerable<ScopeColumn> columns)
     {
         return query with
         {
@@ -37,7 +37,7 @@ internal static class SelectAliases
         }
     }
 
-    /// <inheritdoc cref="InKeys(Query, IEnumerable{ScopeColumn})"/>
-    public static Query InKeys(Query query, IEnumerable<Source> sources) =>
-        InKeys(query, sources.SelectMany(source => new SourceInput(source, source.Name).Scope.Columns));
+    /// <inheritdoc cref="ResolveInKeys(Query, IEnumerable{ScopeColumn})"/>
+    public static Query ResolveInKeys(Query query, IEnumerable<Source> sources) =>
+        ResolveInKeys(query, sources.SelectMany(source => new SourceInput(source, source.Name).Scope.Columns));
 }

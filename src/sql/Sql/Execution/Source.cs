@@ -106,7 +106,7 @@ internal sealed record Source(string Name, bool IsTable, string Topic, IReadOnly
         var settings = KeySchema;
         if (settings.Name is null && KeyFormat == "AVRO")
         {
-            settings = settings with { Name = KsqlAvroSchemaWriter.KeyNameOf(Name) };
+            settings = settings with { Name = KsqlAvroSchemaWriter.GetKeyRecordName(Name) };
         }
 
         var location = new SchemaLocation(Registry, Topic, IsKey: true, settings);
@@ -138,7 +138,7 @@ internal sealed record Source(string Name, bool IsTable, string Topic, IReadOnly
     {
         foreach (var column in Keys.Concat(Values))
         {
-            Nesting.Checked(column.Name, column.Type);
+            Nesting.CheckDepth(column.Name, column.Type);
         }
     }
 

@@ -8,7 +8,7 @@ internal static class SourceAlteration
 {
     /// <param name="isOld">Whether the statement is replayed from ksqlDB.</param>
     /// <exception cref="SqlException">There is no such stream or table, or it cannot have these columns.</exception>
-    public static Source Extend(Catalog catalog, AlterSource change, bool isOld)
+    public static Source AddColumns(Catalog catalog, AlterSource change, bool isOld)
     {
         var source = catalog.Sources.GetValueOrDefault(change.Name)
             ?? throw new SqlException($"{change.Name} does not exist. SHOW STREAMS and SHOW TABLES list the names.");
@@ -37,7 +37,7 @@ internal static class SourceAlteration
             SourceCreation.CheckName(name);
             if (!isOld)
             {
-                Nesting.Checked(name, type);
+                Nesting.CheckDepth(name, type);
             }
 
             if (!names.Add(name))

@@ -6,11 +6,11 @@ namespace Milena.Sql.Execution;
 /// <summary>Prepares CREATE STREAM and CREATE TABLE with columns.</summary>
 internal static class SourceCreation
 {
-    private static readonly SqlType AllHeaders = new ArrayType(new StructType([("KEY", SqlType.String), ("VALUE", SqlType.Bytes)]));
+    private static readonly SqlType HeadersColumnType = new ArrayType(new StructType([("KEY", SqlType.String), ("VALUE", SqlType.Bytes)]));
 
-    private static readonly HashSet<string> SchemaIds = new(StringComparer.OrdinalIgnoreCase) { "SCHEMA_ID", "KEY_SCHEMA_ID", "VALUE_SCHEMA_ID" };
+    private static readonly HashSet<string> SchemaIdProperties = new(StringComparer.OrdinalIgnoreCase) { "SCHEMA_ID", "KEY_SCHEMA_ID", "VALUE_SCHEMA_ID" };
 
-    private static readonly string[] OfEachRecord = ["ROWTIME", "ROWPARTITION", "ROWOFFSET", "WINDOWSTART", "WINDOWEND"];
+    private static readonly string[] SystemColumns = ["ROWTIME", "ROWPARTITION", "ROWOFFSET", "WINDOWSTART", "WINDOWEND"];
 
     /// <summary>Also creates the topic and registers schemas, where the statement asks for them.</summary>
     /// <param name="isOld">
@@ -28,7 +28,7 @@ internal static class SourceCreation
             schemaIds = create.Properties.Where(property => property.Key.EndsWith("_SCHEMA_ID", StringComparison.OrdinalIgnoreCase)).ToDictionary();
             create = create with
             {
-                Properties = create.Properties.Where(property => !SchemaIds.Contains(property.Key)).ToDictionary(StringComparer.OrdinalIgnoreCase)
+                Properties = create.Properties.Where(property => !SchemaIdProperties.Contains(property.Key)).ToDictionary(StringComparer.OrdinalIgnoreCase)
             };
         }
 
@@ -38,7 +38,7 @@ internal static class SourceCreation
         var valueFormat = properties.ValueFormat ?? settings.ValueFormat
             ?? throw new SqlException(
                 "WITH does not say how values are written. Add VALUE_FORMAT, such as 'JSON', or set 'ksql.persistence.default.format.value'.");
-        create = new ColumnInference(host.Schemas).Complete(create, properties, topic, keyFormat, valueFormat);
+        create = new ColumnInference(host.Schemas).AddInferredColumns(create, properties, topic, keyFormat, valueFormat);
         // Restore the ids, because records are still written with these schemas.
         properties = new SourceProperties(create.Properties.Concat(schemaIds).ToDictionary(StringComparer.OrdinalIgnoreCase));
         if (create.Columns.Count == 0)
@@ -46,9 +46,9 @@ internal static class SourceCreation
             throw new SqlException("The statement has no columns. List them after the name, as in (id INT KEY, name STRING).");
         }
 
-        Check(create);
+        CheckColumns(create);
         var source = properties.ApplyTo(new Source(
-            create.Name, create.IsTable, topic, ColumnsOf(create, ColumnKind.Key), ColumnsOf(create, ColumnKind.Value))
+            create.Name, create.IsTable, topic, GetColumns(create, ColumnKind.Key), GetColumns(create, ColumnKind.Value))
         {
             KeyFormat = keyFormat,
             ValueFormat = valueFormat,
@@ -86,7 +86,7 @@ internal static class SourceCreation
     /// <exception cref="SqlException">The name is reserved for a pseudocolumn or a window bound.</exception>
     public static void CheckName(string column)
     {
-        if (OfEachRecord.Contains(column))
+        if (SystemColumns.Contains(column))
         {
             throw new SqlException($"'{column}' is the name of a system column. Give the column another name.");
         }
@@ -118,7 +118,7 @@ internal static class SourceCreation
         return source with { KeySchema = source.KeySchema with { Version = keyFormat.FindForeignVersion() } };
     }
 
-    private static void Check(CreateSource create)
+    private static void CheckColumns(CreateSource create)
     {
         if (create.Columns.GroupBy(column => column.Name).FirstOrDefault(group => group.Count() > 1) is { } duplicate)
         {
@@ -132,7 +132,7 @@ internal static class SourceCreation
 
         foreach (var column in create.Columns.Where(column => column.Kind is ColumnKind.Headers or ColumnKind.Header))
         {
-            var type = column.Kind == ColumnKind.Headers ? AllHeaders : SqlType.Bytes;
+            var type = column.Kind == ColumnKind.Headers ? HeadersColumnType : SqlType.Bytes;
             if (column.Type != type)
             {
                 var constraint = column.Header is null ? "HEADERS" : $"HEADER('{column.Header}')";
@@ -160,6 +160,6 @@ internal static class SourceCreation
         }
     }
 
-    private static List<Column> ColumnsOf(CreateSource create, ColumnKind kind) =>
+    private static List<Column> GetColumns(CreateSource create, ColumnKind kind) =>
         [.. create.Columns.Where(column => column.Kind == kind).Select(column => new Column(column.Name, column.Type))];
 }

@@ -10,13 +10,13 @@ namespace Milena.Sql.Execution;
 /// </summary>
 internal sealed class SourceInput : Input
 {
-    private static readonly ScopeColumn[] OfEachRecord =
+    private static readonly ScopeColumn[] Pseudocolumns =
         [new(null, "ROWTIME", SqlType.Bigint), new(null, "ROWPARTITION", SqlType.Integer), new(null, "ROWOFFSET", SqlType.Bigint)];
-    private static readonly ScopeColumn[] Bounds = [new(null, "WINDOWSTART", SqlType.Bigint), new(null, "WINDOWEND", SqlType.Bigint)];
+    private static readonly ScopeColumn[] WindowBounds = [new(null, "WINDOWSTART", SqlType.Bigint), new(null, "WINDOWEND", SqlType.Bigint)];
 
-    private readonly string? _name;
+    private readonly string? _storePrefix;
     private readonly bool _requiresTimes;
-    private readonly bool _tellsOfRecords;
+    private readonly bool _needsPseudocolumns;
 
     /// <param name="alias">The name by which the query refers to the source.</param>
     /// <param name="name">
@@ -30,14 +30,14 @@ internal sealed class SourceInput : Input
     {
         Source = source;
         Alias = alias;
-        _name = name;
+        _storePrefix = name;
         _requiresTimes = requiresTimes;
-        _tellsOfRecords = tellsOfRecords;
+        _needsPseudocolumns = tellsOfRecords;
         List<ScopeColumn> ToScopeColumns(IEnumerable<Column> columns) => [.. columns.Select(column => new ScopeColumn(alias, column.Name, column.Type))];
         var keys = ToScopeColumns(source.Keys);
         var values = ToScopeColumns(source.Values.Concat(source.Headers.Select(header => header.Column)));
-        var pseudocolumns = OfEachRecord.Select(column => column with { Source = alias });
-        var bounds = source.Window is null ? [] : Bounds.Select(column => column with { Source = alias });
+        var pseudocolumns = Pseudocolumns.Select(column => column with { Source = alias });
+        var bounds = source.Window is null ? [] : WindowBounds.Select(column => column with { Source = alias });
         Selectable = [.. keys, .. bounds, .. values];
         SelectableWithoutKey = [.. values, .. pseudocolumns, .. keys, .. bounds];
         Scope = new Scope([.. keys, .. values, .. pseudocolumns, .. bounds]);
@@ -81,9 +81,9 @@ internal sealed class SourceInput : Input
 
     public override KTable<SqlKey, object?[]> Table(StreamsBuilder builder)
     {
-        var storeName = _name is null ? null : $"{_name}-Reduce";
+        var storeName = _storePrefix is null ? null : $"{_storePrefix}-Reduce";
         return Stream(builder).ToTable(
-            new Materialized<SqlKey, object?[]> { Name = storeName, Keys = KeysAs(Partitioning), Values = Rows });
+            new Materialized<SqlKey, object?[]> { Name = storeName, Keys = CreateKeySerde(Partitioning), Values = Rows });
     }
 
     private KStream<SqlKey, object?[]> BuildRowStream(StreamsBuilder builder, RowFormat valueFormat)
@@ -99,7 +99,7 @@ internal sealed class SourceInput : Input
         var keyFormat = new KeyFormat(Source.CreateKeyFormat(), Window);
         return builder
             .Stream<SqlKey, object?[]>(Source.Topic, keyFormat, valueFormat, extractTimestamp)
-            .ProcessValues(() => new Expansion(Source, Scope.Columns.Count, requiredTime, _tellsOfRecords));
+            .ProcessValues(() => new Expansion(Source, Scope.Columns.Count, requiredTime, _needsPseudocolumns));
     }
 
     /// <summary>Expands a record into a full row. A record without a value is forwarded unchanged.</summary>
@@ -130,7 +130,7 @@ internal sealed class SourceInput : Input
             var index = _firstHeader;
             foreach (var header in _headers)
             {
-                row[index++] = header is null ? AllHeaders(record.Headers) : LastHeader(record.Headers, header);
+                row[index++] = header is null ? ToHeaderStructs(record.Headers) : FindLastHeader(record.Headers, header);
             }
 
             if (needsPseudocolumns)
@@ -149,10 +149,10 @@ internal sealed class SourceInput : Input
             Context.Forward(record.WithValue(row));
         }
 
-        private static byte[]? LastHeader(IReadOnlyList<KeyValuePair<string, byte[]?>> headers, string name) =>
+        private static byte[]? FindLastHeader(IReadOnlyList<KeyValuePair<string, byte[]?>> headers, string name) =>
             headers.LastOrDefault(header => header.Key == name).Value;
 
-        private static List<object?> AllHeaders(IReadOnlyList<KeyValuePair<string, byte[]?>> headers) =>
+        private static List<object?> ToHeaderStructs(IReadOnlyList<KeyValuePair<string, byte[]?>> headers) =>
             [.. headers.Select(header => (object?)new object?[] { header.Key, header.Value })];
     }
 }

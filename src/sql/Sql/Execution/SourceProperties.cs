@@ -8,7 +8,7 @@ namespace Milena.Sql.Execution;
 /// <summary>The properties in the WITH clause of a stream or table.</summary>
 internal sealed class SourceProperties
 {
-    private static readonly HashSet<string> Known = new(StringComparer.OrdinalIgnoreCase)
+    private static readonly HashSet<string> KnownProperties = new(StringComparer.OrdinalIgnoreCase)
     {
         "KAFKA_TOPIC", "FORMAT", "KEY_FORMAT", "VALUE_FORMAT", "KEY_DELIMITER", "VALUE_DELIMITER", "PARTITIONS", "REPLICAS", "RETENTION_MS",
         "CLEANUP_POLICY", "TIMESTAMP", "TIMESTAMP_FORMAT", "WINDOW_TYPE", "WINDOW_SIZE", "WRAP_SINGLE_VALUE", "KEY_SCHEMA_ID", "VALUE_SCHEMA_ID",
@@ -22,15 +22,15 @@ internal sealed class SourceProperties
     public SourceProperties(IReadOnlyDictionary<string, object?> given)
     {
         _given = given;
-        if (given.Keys.FirstOrDefault(name => !Known.Contains(name)) is { } unknown)
+        if (given.Keys.FirstOrDefault(name => !KnownProperties.Contains(name)) is { } unknown)
         {
-            var hint = Spelling.Suggest(unknown, Known);
+            var hint = Spelling.Suggest(unknown, KnownProperties);
             throw new SqlException($"{unknown.ToUpperInvariant()} is not a property that WITH takes in this statement.{hint}");
         }
 
-        if (Text("FORMAT") is not null && (Text("KEY_FORMAT") ?? Text("VALUE_FORMAT")) is not null)
+        if (GetText("FORMAT") is not null && (GetText("KEY_FORMAT") ?? GetText("VALUE_FORMAT")) is not null)
         {
-            var redundant = Text("KEY_FORMAT") is null ? "VALUE_FORMAT" : "KEY_FORMAT";
+            var redundant = GetText("KEY_FORMAT") is null ? "VALUE_FORMAT" : "KEY_FORMAT";
             throw new SqlException(
                 $"FORMAT already stands for {redundant}. Give either FORMAT, or KEY_FORMAT and "
                     + "VALUE_FORMAT.");
@@ -39,26 +39,26 @@ internal sealed class SourceProperties
 
     public IReadOnlyDictionary<string, object?> Given => _given;
 
-    public string? Topic => Text("KAFKA_TOPIC");
+    public string? Topic => GetText("KAFKA_TOPIC");
 
     /// <summary>The id for the query of an INSERT INTO; null to generate one.</summary>
-    public string? QueryId => Text("QUERY_ID")?.ToUpperInvariant();
+    public string? QueryId => GetText("QUERY_ID")?.ToUpperInvariant();
 
-    public string? KeyFormat => (Text("KEY_FORMAT") ?? Text("FORMAT"))?.ToUpperInvariant();
+    public string? KeyFormat => (GetText("KEY_FORMAT") ?? GetText("FORMAT"))?.ToUpperInvariant();
 
-    public string? ValueFormat => (Text("VALUE_FORMAT") ?? Text("FORMAT"))?.ToUpperInvariant();
+    public string? ValueFormat => (GetText("VALUE_FORMAT") ?? GetText("FORMAT"))?.ToUpperInvariant();
 
-    public SchemaSettings KeySchema => new(SchemaId("KEY"), Text("KEY_SCHEMA_FULL_NAME"), Nulls("KEY"));
+    public SchemaSettings KeySchema => new(GetSchemaId("KEY"), GetText("KEY_SCHEMA_FULL_NAME"), GetNullableRepresentation("KEY"));
 
     public SchemaSettings ValueSchema =>
-        new(SchemaId("VALUE"), Text("VALUE_SCHEMA_FULL_NAME") ?? Text("VALUE_AVRO_SCHEMA_FULL_NAME"), Nulls("VALUE"));
+        new(GetSchemaId("VALUE"), GetText("VALUE_SCHEMA_FULL_NAME") ?? GetText("VALUE_AVRO_SCHEMA_FULL_NAME"), GetNullableRepresentation("VALUE"));
 
     /// <summary>Null if the property is not given.</summary>
-    public bool? WrapsSingleValue => Text("WRAP_SINGLE_VALUE")?.Equals("true", StringComparison.OrdinalIgnoreCase);
+    public bool? WrapsSingleValue => GetText("WRAP_SINGLE_VALUE")?.Equals("true", StringComparison.OrdinalIgnoreCase);
 
-    public int? Partitions => Count("PARTITIONS", "partitions");
+    public int? Partitions => GetPositiveInteger("PARTITIONS", "partitions");
 
-    public int? Replicas => Count("REPLICAS", "replicas");
+    public int? Replicas => GetPositiveInteger("REPLICAS", "replicas");
 
     /// <summary>The Kafka settings for a topic that the statement creates. The topics of tables are compacted.</summary>
     public IReadOnlyDictionary<string, string> TopicSettings(Source source)
@@ -69,7 +69,7 @@ internal sealed class SourceProperties
             settings["cleanup.policy"] = source.Window is null ? "compact" : "compact,delete";
         }
 
-        if (Text("RETENTION_MS") is { } retention)
+        if (GetText("RETENTION_MS") is { } retention)
         {
             if (source.IsTable && source.Window is null)
             {
@@ -92,14 +92,14 @@ internal sealed class SourceProperties
     {
         get
         {
-            if (Text("WINDOW_TYPE")?.ToUpperInvariant() is not { } kind)
+            if (GetText("WINDOW_TYPE")?.ToUpperInvariant() is not { } kind)
             {
                 return null;
             }
 
             if (kind == "SESSION")
             {
-                if (Text("WINDOW_SIZE") is not null)
+                if (GetText("WINDOW_SIZE") is not null)
                 {
                     throw new SqlException("A session has no fixed length. Remove WINDOW_SIZE.");
                 }
@@ -107,7 +107,7 @@ internal sealed class SourceProperties
                 return new WindowClause(kind, TimeSpan.Zero, TimeSpan.Zero, null, null);
             }
 
-            if (Text("WINDOW_SIZE") is not { } sizeText)
+            if (GetText("WINDOW_SIZE") is not { } sizeText)
             {
                 throw new SqlException(
                     $"{kind} windows have a length that their keys do not hold. Add it, as in WINDOW_SIZE='1 HOUR'.");
@@ -132,20 +132,20 @@ internal sealed class SourceProperties
             RowFormat.CheckWrapping(ValueFormat ?? source.ValueFormat, source.Values.Count, isWrapped);
         }
 
-        return Changed(source);
+        return OverrideProperties(source);
     }
 
-    private Source Changed(Source source) => source with
+    private Source OverrideProperties(Source source) => source with
     {
         KeyFormat = KeyFormat ?? source.KeyFormat,
         ValueFormat = ValueFormat ?? source.ValueFormat,
-        KeyDelimiter = Text("KEY_DELIMITER") ?? source.KeyDelimiter,
-        ValueDelimiter = Text("VALUE_DELIMITER") ?? source.ValueDelimiter,
+        KeyDelimiter = GetText("KEY_DELIMITER") ?? source.KeyDelimiter,
+        ValueDelimiter = GetText("VALUE_DELIMITER") ?? source.ValueDelimiter,
         WrapsSingleValue = WrapsSingleValue ?? source.WrapsSingleValue,
         KeySchema = KeySchema with { Name = KeySchema.Name ?? source.KeySchema.Name },
         ValueSchema = ValueSchema with { Name = ValueSchema.Name ?? source.ValueSchema.Name },
         TimeColumn = GetTimeColumn() ?? source.TimeColumn,
-        TimeFormat = Text("TIMESTAMP_FORMAT") ?? source.TimeFormat,
+        TimeFormat = GetText("TIMESTAMP_FORMAT") ?? source.TimeFormat,
     };
 
     /// <returns>Zero if the text is not a duration.</returns>
@@ -170,7 +170,7 @@ internal sealed class SourceProperties
 
     private string? GetTimeColumn()
     {
-        if (Text("TIMESTAMP") is not { } text)
+        if (GetText("TIMESTAMP") is not { } text)
         {
             return null;
         }
@@ -180,9 +180,9 @@ internal sealed class SourceProperties
         return isQuoted ? name : name.ToUpperInvariant();
     }
 
-    private int? Count(string name, string description)
+    private int? GetPositiveInteger(string name, string description)
     {
-        if (Text(name) is not { } text)
+        if (GetText(name) is not { } text)
         {
             return null;
         }
@@ -195,9 +195,9 @@ internal sealed class SourceProperties
         return count;
     }
 
-    private int? SchemaId(string part)
+    private int? GetSchemaId(string part)
     {
-        if (Text($"{part}_SCHEMA_ID") is not { } text)
+        if (GetText($"{part}_SCHEMA_ID") is not { } text)
         {
             return null;
         }
@@ -210,9 +210,9 @@ internal sealed class SourceProperties
         return id;
     }
 
-    private string? Nulls(string part)
+    private string? GetNullableRepresentation(string part)
     {
-        var representation = Text($"{part}_PROTOBUF_NULLABLE_REPRESENTATION")?.ToUpperInvariant();
+        var representation = GetText($"{part}_PROTOBUF_NULLABLE_REPRESENTATION")?.ToUpperInvariant();
         if (representation is not (null or "OPTIONAL" or "WRAPPER"))
         {
             throw new SqlException(
@@ -222,5 +222,5 @@ internal sealed class SourceProperties
         return representation;
     }
 
-    private string? Text(string name) => _given.GetValueOrDefault(name) is { } value ? Convert.ToString(value, CultureInfo.InvariantCulture) : null;
+    private string? GetText(string name) => _given.GetValueOrDefault(name) is { } value ? Convert.ToString(value, CultureInfo.InvariantCulture) : null;
 }

@@ -18,7 +18,7 @@ internal sealed class SqlSettings
         _values = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
         foreach (var (name, value) in values)
         {
-            _values[NameOf(name)] = value;
+            _values[RemoveStreamsPrefix(name)] = value;
         }
     }
 
@@ -40,7 +40,7 @@ internal sealed class SqlSettings
     public string? TopicPrefix => this["ksql.output.topic.name.prefix"];
 
     /// <summary>Null where it is not set.</summary>
-    public string? this[string name] => _values.GetValueOrDefault(NameOf(name));
+    public string? this[string name] => _values.GetValueOrDefault(RemoveStreamsPrefix(name));
 
     /// <param name="value">Null for the default.</param>
     public SqlSettings With(string name, string? value)
@@ -50,7 +50,7 @@ internal sealed class SqlSettings
             return With([new(name, value)]);
         }
 
-        var remaining = _values.Where(pair => !pair.Key.Equals(NameOf(name), StringComparison.OrdinalIgnoreCase));
+        var remaining = _values.Where(pair => !pair.Key.Equals(RemoveStreamsPrefix(name), StringComparison.OrdinalIgnoreCase));
         return new SqlSettings(remaining) { Known = Known };
     }
 
@@ -60,6 +60,6 @@ internal sealed class SqlSettings
     /// <summary>A copy with another function catalog.</summary>
     public SqlSettings With(FunctionCatalog known) => new(_values) { Known = known };
 
-    private static string NameOf(string name) =>
+    private static string RemoveStreamsPrefix(string name) =>
         name.StartsWith(StreamsPrefix, StringComparison.OrdinalIgnoreCase) ? name[StreamsPrefix.Length..] : name;
 }

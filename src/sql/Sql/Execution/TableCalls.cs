@@ -17,18 +17,18 @@ internal sealed class TableCalls
         var compiler = new ExpressionCompiler(scope, functions);
         Items = items.ConvertAll(item => item with { Value = item.Value.Replace(ReplaceCallWithColumn) });
         var callColumns = _calls.Select(
-            (call, index) => new ScopeColumn(null, NameOf(index), ((ArrayType)call.Items.Type!).Item));
+            (call, index) => new ScopeColumn(null, GetColumnName(index), ((ArrayType)call.Items.Type!).Item));
         Scope = new Scope([.. scope.Columns, .. callColumns]);
 
         Expression? ReplaceCallWithColumn(Expression expression)
         {
-            if (expression is not Call call || !functions.HasTable(call.Name))
+            if (expression is not Call call || !functions.HasTableFunction(call.Name))
             {
                 return null;
             }
 
-            var index = IndexOf(call, compiler, functions);
-            return new ColumnReference(null, NameOf(index));
+            var index = GetOrAddCall(call, compiler, functions);
+            return new ColumnReference(null, GetColumnName(index));
         }
     }
 
@@ -37,8 +37,8 @@ internal sealed class TableCalls
 
     public Scope Scope { get; }
 
-    public static bool IsIn(IEnumerable<ResultItem> items, FunctionCatalog functions) =>
-        items.SelectMany(item => item.Value.All).OfType<Call>().Any(call => functions.HasTable(call.Name));
+    public static bool HasTableCall(IEnumerable<ResultItem> items, FunctionCatalog functions) =>
+        items.SelectMany(item => item.Value.All).OfType<Call>().Any(call => functions.HasTableFunction(call.Name));
 
     public KStream<SqlKey, object?[]> Expand(KStream<SqlKey, object?[]> rows)
     {
@@ -55,7 +55,7 @@ internal sealed class TableCalls
     public IEnumerable<object?[]> Expand(object?[] row, Action<RowProblem?> report)
     {
         // A call that fails counts as an empty list.
-        var results = _calls.ConvertAll(call => (List<object?>?)Planner.Try(call.Items, row) ?? []);
+        var results = _calls.ConvertAll(call => (List<object?>?)Planner.EvaluateOrNull(call.Items, row) ?? []);
         var count = results.Max(items => items.Count);
         if (count == 0)
         {
@@ -69,9 +69,9 @@ internal sealed class TableCalls
             [.. row, .. results.Select(items => index < items.Count ? items[index] : null)];
     }
 
-    private static string NameOf(int index) => $"$T{index}";
+    private static string GetColumnName(int index) => $"$T{index}";
 
-    private int IndexOf(Call call, ExpressionCompiler compiler, FunctionCatalog functions)
+    private int GetOrAddCall(Call call, ExpressionCompiler compiler, FunctionCatalog functions)
     {
         var text = ExpressionText.Of(call);
         var index = _calls.FindIndex(entry => entry.Text == text);

@@ -9,7 +9,7 @@ namespace Milena.Sql.Execution;
 /// <summary>Prepares the statements whose query goes to the view planner: infers the sink, and creates its topic.</summary>
 internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStreamHost host)
 {
-    private const string JoinsRevise = " There, a join with a table is no lookup: it revises its results when the table changes.";
+    private const string TableJoinHint = " There, a join with a table is no lookup: it revises its results when the table changes.";
 
     /// <param name="limit">Why ksqlDB's planner rejected the query; null if its syntax alone requires the view planner.</param>
     /// <exception cref="SqlException">The statement is invalid.</exception>
@@ -19,13 +19,13 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
         create = create with { Query = properties.Query };
         var partitions = new Dictionary<string, int>();
         var options = new ViewOptions(GetPartitionCount, properties.Grace) { MovesKeys = !create.IsMaterializedView };
-        var planned = Plan(create, options);
+        var planned = PlanView(create, options);
         if (create.IsTable is { } isTable && isTable != planned.Plan.IsTable)
         {
             throw limit ?? CreateWrongKindError(create, planned.Plan.IsTable);
         }
 
-        var sink = properties.ApplyTo(planned.ToSource(create.Name, properties.TopicOf(settings), create.Columns)) with
+        var sink = properties.ApplyTo(planned.ToSource(create.Name, properties.GetSinkTopic(settings), create.Columns)) with
         {
             Registry = host.Schemas,
             Text = create.Text,
@@ -67,7 +67,7 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
 
     /// <summary>A view's records are its rows, so nothing else may write to its topic.</summary>
     /// <exception cref="SqlException">The sink of a query would share its topic with a view.</exception>
-    public static void Check(Source sink, Catalog catalog)
+    public static void CheckTopicIsNotShared(Source sink, Catalog catalog)
     {
         var othersOnTopic = catalog.Sources.Values.Where(other => other.Topic == sink.Topic && other.Name != sink.Name);
         if (othersOnTopic.Any(other => sink.IsMaintained || other.IsMaintained))
@@ -93,18 +93,18 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
         return create;
     }
 
-    public static SqlException TopicHasRecords(Source sink) => new(
+    public static SqlException CreateTopicNotEmptyError(Source sink) => new(
         $"The topic {sink.Topic} already has records, which would count as rows of {sink.Name}. Delete the topic, or name another KAFKA_TOPIC.");
 
     private static SqlException CreateWrongKindError(CreateView create, bool isTable)
     {
-        var error = QueryCreation.WrongKind(isTable);
-        return create.Query.IsPostgres ? new SqlException(error.Message + IPostgresViews.Hint + JoinsRevise) : error;
+        var error = QueryCreation.CreateWrongKindError(isTable);
+        return create.Query.IsPostgres ? new SqlException(error.Message + IPostgresViews.Hint + TableJoinHint) : error;
     }
 
     private void ValidateSink(Source sink, bool isMaterializedView)
     {
-        Check(sink, catalog);
+        CheckTopicIsNotShared(sink, catalog);
         if (!isMaterializedView)
         {
             foreach (var column in sink.Keys.Concat(sink.Values))
@@ -115,10 +115,10 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
 
         sink.CheckNesting();
         sink.Validate();
-        new ColumnInference(host.Schemas).Check(sink);
+        new ColumnInference(host.Schemas).CheckSinkColumns(sink);
     }
 
-    private PlannedView Plan(CreateView create, ViewOptions options)
+    private PlannedView PlanView(CreateView create, ViewOptions options)
     {
         try
         {

@@ -13,8 +13,8 @@ internal sealed partial class ViewProperties
     private const string Retention = "RETENTION_MS";
     private const long MaxGraceMs = 36_500 * TimeSpan.MillisecondsPerDay;
 
-    private static readonly string[] OfViews = [GracePeriod, "KAFKA_TOPIC", "PARTITIONS", "REPLICAS", Retention, TimeZone];
-    private static readonly string[] OfOthers = [.. OfViews, "FORMAT", "KEY_FORMAT", "VALUE_FORMAT", "VALUE_SCHEMA_FULL_NAME"];
+    private static readonly string[] MaterializedViewProperties = [GracePeriod, "KAFKA_TOPIC", "PARTITIONS", "REPLICAS", Retention, TimeZone];
+    private static readonly string[] StreamAndTableProperties = [.. MaterializedViewProperties, "FORMAT", "KEY_FORMAT", "VALUE_FORMAT", "VALUE_SCHEMA_FULL_NAME"];
 
     private readonly CreateView _create;
 
@@ -22,7 +22,7 @@ internal sealed partial class ViewProperties
     public ViewProperties(CreateView create)
     {
         _create = create;
-        var known = create.IsMaterializedView ? OfViews : OfOthers;
+        var known = create.IsMaterializedView ? MaterializedViewProperties : StreamAndTableProperties;
         if (create.Properties.Keys.FirstOrDefault(name => !known.Contains(name, StringComparer.OrdinalIgnoreCase)) is { } unknown)
         {
             throw SqlError.Of(
@@ -42,7 +42,7 @@ internal sealed partial class ViewProperties
     {
         get
         {
-            if (Text(GracePeriod) is not { } text)
+            if (GetText(GracePeriod) is not { } text)
             {
                 return null;
             }
@@ -57,7 +57,7 @@ internal sealed partial class ViewProperties
 
             var counts = match.Groups["count"].Captures;
             var units = match.Groups["unit"].Captures;
-            return TimeSpan.FromMilliseconds(counts.Zip(units, MillisecondsOf).Sum());
+            return TimeSpan.FromMilliseconds(counts.Zip(units, ToMilliseconds).Sum());
         }
     }
 
@@ -67,7 +67,7 @@ internal sealed partial class ViewProperties
     {
         get
         {
-            if (Text(TimeZone) is not { } zone)
+            if (GetText(TimeZone) is not { } zone)
             {
                 return _create.Query;
             }
@@ -81,12 +81,12 @@ internal sealed partial class ViewProperties
         }
     }
 
-    public string TopicOf(SqlSettings settings) => Common.Topic ?? settings.TopicPrefix + _create.Name;
+    public string GetSinkTopic(SqlSettings settings) => Common.Topic ?? settings.TopicPrefix + _create.Name;
 
     /// <summary>The Kafka settings of the sink's topic. A view keeps its rows until they are deleted, unless the statement limits that.</summary>
     public Dictionary<string, string> TopicSettings(Source sink)
     {
-        var retention = Text(Retention);
+        var retention = GetText(Retention);
         var tablePolicy = retention is null ? "compact" : "compact,delete";
         var settings = new Dictionary<string, string>
         {
@@ -117,7 +117,7 @@ internal sealed partial class ViewProperties
     public Source ApplyTo(Source sink)
     {
         var keyFormat = Common.KeyFormat;
-        var canIgnoreKeyFormat = sink.Keys.Count == 0 && (keyFormat == "NONE" || Text("FORMAT") is not null);
+        var canIgnoreKeyFormat = sink.Keys.Count == 0 && (keyFormat == "NONE" || GetText("FORMAT") is not null);
         if (keyFormat is not (null or "JSON") && !canIgnoreKeyFormat)
         {
             throw new SqlException(
@@ -141,7 +141,7 @@ internal sealed partial class ViewProperties
         return sink with { ValueFormat = valueFormat, ValueSchema = Common.ValueSchema };
     }
 
-    private static long MillisecondsOf(Capture count, Capture unit)
+    private static long ToMilliseconds(Capture count, Capture unit)
     {
         var unitMs = unit.Value.ToUpperInvariant().TrimEnd('S') switch
         {
@@ -161,7 +161,7 @@ internal sealed partial class ViewProperties
         return durationMs;
     }
 
-    private string? Text(string name) =>
+    private string? GetText(string name) =>
         _create.Properties.GetValueOrDefault(name) is { } value ? Convert.ToString(value, CultureInfo.InvariantCulture) : null;
 
     [GeneratedRegex(@"^(?:\s*(?<count>[0-9]{1,9})\s*(?<unit>(?:DAY|HOUR|MINUTE|SECOND|MILLISECOND)S?)){1,5}\s*\z", RegexOptions.IgnoreCase)]

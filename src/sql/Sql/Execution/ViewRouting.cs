@@ -8,7 +8,7 @@ internal static class ViewRouting
 {
     /// <param name="isPush">Whether it is a push query.</param>
     /// <returns>Why the query needs the view planner; null if <see cref="Planner"/> runs it, or finds a plain mistake.</returns>
-    public static SqlException? FindLimit(Query query, Catalog catalog, FunctionCatalog functions, bool isPush)
+    public static SqlException? FindPlannerLimitation(Query query, Catalog catalog, FunctionCatalog functions, bool isPush)
     {
         var sourceNames = query.Joins.Select(join => join.Source.Name).Prepend(query.From.Name);
         var sources = sourceNames.Select(name => catalog.Sources.GetValueOrDefault(name)).OfType<Source>().ToList();
@@ -20,10 +20,10 @@ internal static class ViewRouting
 
         if (sources.Find(HasNoUsableKey) is { } table)
         {
-            return NoUsableKey(table);
+            return CreateNoUsableKeyError(table);
         }
 
-        if (query.Items.Any(item => item.IsAll) && sources.Find(HasSystemNames) is { } view)
+        if (query.Items.Any(item => item.IsAll) && sources.Find(HasSystemColumnNames) is { } view)
         {
             return new SqlException($"{view.Name} has a column with the name of a system column. Select its columns by name.");
         }
@@ -37,7 +37,7 @@ internal static class ViewRouting
             return null;
         }
 
-        var mayNeedViewPlanner = isGlobalAggregate || hasAlias || HasOtherJoin(query, sources);
+        var mayNeedViewPlanner = isGlobalAggregate || hasAlias || HasGeneralJoin(query, sources);
         if (!mayNeedViewPlanner)
         {
             return null;
@@ -57,7 +57,7 @@ internal static class ViewRouting
     /// <summary>Whether the rows of a table cannot be found by the values of its key columns.</summary>
     public static bool HasNoUsableKey(Source source) => source is { IsTable: true } and ({ Keys.Count: 0 } or { KeyFormat: ExactColumns.Format });
 
-    public static SqlException NoUsableKey(Source table) => new(
+    public static SqlException CreateNoUsableKeyError(Source table) => new(
         $"{table.Name} has no key by which a stream could look it up, so a query that reads it gives a table. Write CREATE TABLE … AS, or "
             + "CREATE MATERIALIZED VIEW.");
 
@@ -65,11 +65,11 @@ internal static class ViewRouting
         && having.All.OfType<ColumnReference>().Any(column => query.Items.Any(item => item.Alias == column.Name));
 
     /// <summary>A view may have such a column as ROWTIME or WINDOWSTART, which a star of <see cref="Planner"/> does not select.</summary>
-    private static bool HasSystemNames(Source source) => source.IsMaintained
-        && source.Keys.Concat(source.Values).Any(column => QueryRules.IsOfEachRecord(column.Name) || QueryRules.IsBound(column.Name));
+    private static bool HasSystemColumnNames(Source source) => source.IsMaintained
+        && source.Keys.Concat(source.Values).Any(column => QueryRules.IsPseudocolumn(column.Name) || QueryRules.IsWindowBound(column.Name));
 
     /// <summary>Whether a join is neither one of streams WITHIN a time, nor a lookup by a table's key.</summary>
-    private static bool HasOtherJoin(Query query, List<Source> sources)
+    private static bool HasGeneralJoin(Query query, List<Source> sources)
     {
         var hasSelfJoin = sources.DistinctBy(source => source.Name).Count() < sources.Count;
         if (hasSelfJoin)

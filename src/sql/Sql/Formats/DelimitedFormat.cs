@@ -9,7 +9,7 @@ internal sealed class DelimitedFormat : RowFormat
 {
     private readonly char _delimiter;
     private readonly bool _isKey;
-    private readonly List<Func<object, object?>> _casts;
+    private readonly List<Func<object, object?>> _fieldParsers;
 
     /// <exception cref="SqlException">A column has a nested type, or the delimiter is invalid.</exception>
     public DelimitedFormat(IReadOnlyList<Column> columns, string delimiter, bool isKey)
@@ -31,7 +31,7 @@ internal sealed class DelimitedFormat : RowFormat
                     + "such as JSON.");
         }
 
-        _casts = [.. columns.Select(column => CastFor(column.Type))];
+        _fieldParsers = [.. columns.Select(column => CreateFieldParser(column.Type))];
     }
 
     public override void Write(object?[] value, IBufferWriter<byte> destination)
@@ -42,7 +42,7 @@ internal sealed class DelimitedFormat : RowFormat
 
     public override object?[] Read(ReadOnlySpan<byte> bytes)
     {
-        var fields = Split(Encoding.UTF8.GetString(bytes));
+        var fields = SplitFields(Encoding.UTF8.GetString(bytes));
         if (fields.Count != Columns.Count)
         {
             throw new FormatException($"Unexpected field count, csvFields:{fields.Count} schemaFields:{Columns.Count}");
@@ -51,7 +51,7 @@ internal sealed class DelimitedFormat : RowFormat
         return [.. fields.Select(ReadField)];
     }
 
-    private static Func<object, object?> CastFor(SqlType type) => type switch
+    private static Func<object, object?> CreateFieldParser(SqlType type) => type switch
     {
         _ when type == SqlType.Date || type == SqlType.Time => text => int.Parse((string)text, CultureInfo.InvariantCulture),
         _ when type == SqlType.Timestamp => text => long.Parse((string)text, CultureInfo.InvariantCulture),
@@ -68,7 +68,7 @@ internal sealed class DelimitedFormat : RowFormat
             return null;
         }
 
-        return FieldException.Convert(Columns[index].Name, Columns[index].Type, text, _casts[index]);
+        return FieldException.Convert(Columns[index].Name, Columns[index].Type, text, _fieldParsers[index]);
     }
 
     private string FormatField(object? value, int index)
@@ -78,7 +78,7 @@ internal sealed class DelimitedFormat : RowFormat
             return "";
         }
 
-        var text = TextOf(value, Columns[index].Type);
+        var text = FormatValue(value, Columns[index].Type);
         if (!NeedsQuotes(text, isFirst: index == 0))
         {
             return text;
@@ -88,7 +88,7 @@ internal sealed class DelimitedFormat : RowFormat
     }
 
     /// <summary>A decimal has all places of its type, as in ksqlDB. In a key it keeps the bytes that earlier versions gave it.</summary>
-    private string TextOf(object value, SqlType type)
+    private string FormatValue(object value, SqlType type)
     {
         if (type == SqlType.Date || type == SqlType.Time || type == SqlType.Timestamp)
         {
@@ -97,7 +97,7 @@ internal sealed class DelimitedFormat : RowFormat
 
         if (type is DecimalType decimalType && !_isKey)
         {
-            return Decimals.TextOf(value, decimalType.Scale);
+            return Decimals.Format(value, decimalType.Scale);
         }
 
         return Values.TextOf(value, type);
@@ -124,7 +124,7 @@ internal sealed class DelimitedFormat : RowFormat
         return text.AsSpan().ContainsAny(_delimiter, '"') || text.AsSpan().ContainsAny('\n', '\r');
     }
 
-    private List<string> Split(string line)
+    private List<string> SplitFields(string line)
     {
         var fields = new List<string>();
         var field = new StringBuilder();

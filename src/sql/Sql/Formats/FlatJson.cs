@@ -20,8 +20,8 @@ internal sealed class FlatJson
     private static readonly string Unescaped = string.Concat(Enumerable.Range(' ', '~' - ' ' + 1).Select(code => (char)code).Except("\"\\"));
     private static readonly SearchValues<char> PlainChars = SearchValues.Create(Unescaped);
     private static readonly SearchValues<byte> PlainBytes = SearchValues.Create(Encoding.ASCII.GetBytes(Unescaped));
-    private static readonly object True = true;
-    private static readonly object False = false;
+    private static readonly object BoxedTrue = true;
+    private static readonly object BoxedFalse = false;
 
     private readonly Field[] _fields;
 
@@ -54,7 +54,7 @@ internal sealed class FlatJson
         var fields = columns.Select(column => new Field(
             Label: Encoding.ASCII.GetBytes($"\"{column.Name}\":"),
             IgnoresCase: !column.Name.Any(char.IsAsciiLetterLower),
-            Kind: KindOf(column.Type),
+            Kind: GetKind(column.Type),
             IsNeeded: isNeeded?.Invoke(column.Name) ?? true));
         return new FlatJson([.. fields]);
     }
@@ -72,13 +72,13 @@ internal sealed class FlatJson
                 return null;
             }
 
-            json = AfterSpace(json[1..]);
+            json = SkipOneSpace(json[1..]);
             if (!StartsWithLabel(json, field))
             {
                 return null;
             }
 
-            json = AfterSpace(json[field.Label.Length..]);
+            json = SkipOneSpace(json[field.Label.Length..]);
             var length = ReadValue(json, field, out var value);
             if (length == 0)
             {
@@ -112,7 +112,7 @@ internal sealed class FlatJson
         for (var i = 0; i < _fields.Length; i++)
         {
             json[position++] = (byte)(i == 0 ? '{' : ',');
-            position += Copy(_fields[i].Label, json[position..]);
+            position += WriteBytes(_fields[i].Label, json[position..]);
             position += WriteValue(row[i], json[position..]);
         }
 
@@ -121,7 +121,7 @@ internal sealed class FlatJson
         return true;
     }
 
-    private static Kind KindOf(SqlType type) => type switch
+    private static Kind GetKind(SqlType type) => type switch
     {
         _ when type == SqlType.String => Kind.String,
         _ when type == SqlType.Boolean => Kind.Boolean,
@@ -149,7 +149,7 @@ internal sealed class FlatJson
         return field.IgnoresCase && json.Length >= label.Length && Ascii.EqualsIgnoreCase(json[..label.Length], label);
     }
 
-    private static ReadOnlySpan<byte> AfterSpace(ReadOnlySpan<byte> json) => json is [(byte)' ', .. var rest] ? rest : json;
+    private static ReadOnlySpan<byte> SkipOneSpace(ReadOnlySpan<byte> json) => json is [(byte)' ', .. var rest] ? rest : json;
 
     /// <returns>The length of the value; 0 to decline. The caller checks that a separator follows.</returns>
     private static int ReadValue(ReadOnlySpan<byte> json, Field field, out object? value)
@@ -163,7 +163,7 @@ internal sealed class FlatJson
         switch (field.Kind)
         {
             case Kind.String when json is [(byte)'"', .. var afterQuote]:
-                var textLength = TextLength(afterQuote);
+                var textLength = FindClosingQuote(afterQuote);
                 if (textLength < 0)
                 {
                     return 0;
@@ -172,13 +172,13 @@ internal sealed class FlatJson
                 value = field.IsNeeded ? Encoding.UTF8.GetString(afterQuote[..textLength]) : null;
                 return textLength + 2;
             case Kind.Boolean when json.StartsWith("true"u8):
-                value = True;
+                value = BoxedTrue;
                 return "true".Length;
             case Kind.Boolean when json.StartsWith("false"u8):
-                value = False;
+                value = BoxedFalse;
                 return "false".Length;
             case Kind.Bigint:
-                var bigintLength = ReadWhole(json, out var bigint);
+                var bigintLength = ReadInteger(json, out var bigint);
                 if (bigintLength == 0)
                 {
                     return 0;
@@ -187,7 +187,7 @@ internal sealed class FlatJson
                 value = field.IsNeeded ? bigint : null;
                 return bigintLength;
             case Kind.Integer:
-                var integerLength = ReadWhole(json, out var integer);
+                var integerLength = ReadInteger(json, out var integer);
                 if (integerLength == 0 || integer != (int)integer)
                 {
                     return 0;
@@ -206,7 +206,7 @@ internal sealed class FlatJson
     private static int ReadDouble(ReadOnlySpan<byte> json, Field field, out object? value)
     {
         value = null;
-        var length = ReadWhole(json, out _);
+        var length = ReadInteger(json, out _);
         if (length == 0)
         {
             return 0;
@@ -230,7 +230,7 @@ internal sealed class FlatJson
     }
 
     /// <returns>The bytes before the closing quote; -1 to decline.</returns>
-    private static int TextLength(ReadOnlySpan<byte> json)
+    private static int FindClosingQuote(ReadOnlySpan<byte> json)
     {
         var end = json.IndexOfAnyExcept(PlainBytes);
         if (end < 0 || json[end] == '"')
@@ -250,7 +250,7 @@ internal sealed class FlatJson
     }
 
     /// <returns>The length of the sign and the digits; 0 to decline.</returns>
-    private static int ReadWhole(ReadOnlySpan<byte> json, out long number)
+    private static int ReadInteger(ReadOnlySpan<byte> json, out long number)
     {
         var isNegative = json is [(byte)'-', ..];
         var firstDigit = isNegative ? 1 : 0;
@@ -286,13 +286,13 @@ internal sealed class FlatJson
                 Utf8Formatter.TryFormat(number, json, out var length);
                 return length;
             case null:
-                return Copy("null"u8, json);
+                return WriteBytes("null"u8, json);
             default:
-                return Copy((bool)value ? "true"u8 : "false"u8, json);
+                return WriteBytes((bool)value ? "true"u8 : "false"u8, json);
         }
     }
 
-    private static int Copy(ReadOnlySpan<byte> bytes, Span<byte> json)
+    private static int WriteBytes(ReadOnlySpan<byte> bytes, Span<byte> json)
     {
         bytes.CopyTo(json);
         return bytes.Length;

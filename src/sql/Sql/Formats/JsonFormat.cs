@@ -24,10 +24,10 @@ internal sealed class JsonFormat : RowFormat
 
     private readonly ColumnName[] _names;
     private readonly bool _isKey;
-    private readonly FlatJson? _flat;
+    private readonly FlatJson? _fastPath;
 
     /// <summary>Threads share it without a lock, because it changes only the speed.</summary>
-    private int _skips;
+    private int _remainingFastPathSkips;
 
     /// <param name="isNeeded">As in <see cref="Only"/>; null for all columns.</param>
     /// <exception cref="SqlException">A map has keys that are not strings.</exception>
@@ -36,7 +36,7 @@ internal sealed class JsonFormat : RowFormat
     {
         _isKey = isKey;
         IsBare = columns.Count == 1 && !isWrapped;
-        _flat = IsBare ? null : FlatJson.Of(columns, isNeeded);
+        _fastPath = IsBare ? null : FlatJson.Of(columns, isNeeded);
         _names = [.. columns.Select(column => new ColumnName(
             Text: JsonEncodedText.Encode(column.Name, Options.Encoder),
             Utf8: Encoding.UTF8.GetBytes(column.Name),
@@ -45,7 +45,7 @@ internal sealed class JsonFormat : RowFormat
             IsOnlySpelling: columns.Count(other => other.Name.Equals(column.Name, StringComparison.OrdinalIgnoreCase)) == 1))];
         foreach (var column in columns)
         {
-            CheckMaps(column.Type, "A MAP in JSON needs keys of the type STRING");
+            CheckMapKeysAreStrings(column.Type, "A MAP in JSON needs keys of the type STRING");
         }
     }
 
@@ -55,7 +55,7 @@ internal sealed class JsonFormat : RowFormat
 
     public override void Write(object?[] value, IBufferWriter<byte> destination)
     {
-        if (_flat is not null && _flat.TryWrite(value, destination))
+        if (_fastPath is not null && _fastPath.TryWrite(value, destination))
         {
             return;
         }
@@ -84,14 +84,14 @@ internal sealed class JsonFormat : RowFormat
 
     public override object?[] Read(ReadOnlySpan<byte> bytes)
     {
-        if (_flat is not null)
+        if (_fastPath is not null)
         {
-            if (_skips <= 0 && _flat.TryRead(bytes) is { } row)
+            if (_remainingFastPathSkips <= 0 && _fastPath.TryRead(bytes) is { } row)
             {
                 return row;
             }
 
-            _skips = _skips <= 0 ? SkipsAfterDecline : _skips - 1;
+            _remainingFastPathSkips = _remainingFastPathSkips <= 0 ? SkipsAfterDecline : _remainingFastPathSkips - 1;
         }
 
         try
@@ -112,7 +112,7 @@ internal sealed class JsonFormat : RowFormat
         {
             return SqlJsonCodec.Read(ref reader, column.Type);
         }
-        catch (Exception e) when (FieldException.IsOfValue(e))
+        catch (Exception e) when (FieldException.IsCausedByValue(e))
         {
             throw FieldException.Of(column.Name, column.Type, e);
         }
@@ -146,7 +146,7 @@ internal sealed class JsonFormat : RowFormat
             }
 
             var type = Columns[column].Type;
-            var isRead = _names[column].IsNeeded || !SqlJsonCodec.IsPlain(ref reader, type);
+            var isRead = _names[column].IsNeeded || !SqlJsonCodec.CanSkipValue(ref reader, type);
             row[column] = isRead ? ReadColumn(ref reader, Columns[column]) : null;
             isExact[column] = isExactMatch;
             next = column + 1;

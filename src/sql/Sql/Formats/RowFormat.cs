@@ -69,17 +69,17 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
     }
 
     /// <exception cref="SqlException">The type contains a map whose keys are not strings.</exception>
-    protected static void CheckMaps(SqlType type, string message)
+    protected static void CheckMapKeysAreStrings(SqlType type, string message)
     {
         switch (type)
         {
             case ArrayType array:
-                CheckMaps(array.Item, message);
+                CheckMapKeysAreStrings(array.Item, message);
                 break;
             case StructType fields:
                 foreach (var field in fields.Fields)
                 {
-                    CheckMaps(field.Type, message);
+                    CheckMapKeysAreStrings(field.Type, message);
                 }
 
                 break;
@@ -89,7 +89,7 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
                     throw new SqlException(message);
                 }
 
-                CheckMaps(map.Value, message);
+                CheckMapKeysAreStrings(map.Value, message);
                 break;
         }
     }

@@ -39,13 +39,13 @@ internal static class SqlJsonCodec
                 WriteDouble(writer, number);
                 break;
             case float number when float.IsFinite(number):
-                writer.WriteRawValue(TextOf(number), skipInputValidation: true);
+                writer.WriteRawValue(FormatFloat(number), skipInputValidation: true);
                 break;
             case float number:
-                writer.WriteStringValue(TextOf(number));
+                writer.WriteStringValue(FormatFloat(number));
                 break;
             case decimal number when padsDecimals && type is DecimalType digits && number.Scale < digits.Scale:
-                writer.WriteRawValue(Decimals.TextOf(value, digits.Scale), skipInputValidation: true);
+                writer.WriteRawValue(Decimals.Format(value, digits.Scale), skipInputValidation: true);
                 break;
             case decimal number:
                 writer.WriteNumberValue(number);
@@ -119,11 +119,11 @@ internal static class SqlJsonCodec
     }
 
     /// <summary>Formats a float with the fewest digits that distinguish it from other floats.</summary>
-    public static string TextOf(float number) =>
+    public static string FormatFloat(float number) =>
         Values.TextOf(double.Parse(number.ToString("R", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture));
 
     /// <summary>Whether the value is a single token that is sure to be of the type. Such a value can be skipped without hiding an error.</summary>
-    public static bool IsPlain(ref Utf8JsonReader reader, SqlType type) => reader.TokenType switch
+    public static bool CanSkipValue(ref Utf8JsonReader reader, SqlType type) => reader.TokenType switch
     {
         JsonTokenType.String => type == SqlType.String && !reader.ValueIsEscaped && Utf8.IsValid(reader.ValueSpan),
         JsonTokenType.True or JsonTokenType.False => type == SqlType.Boolean,
@@ -146,18 +146,18 @@ internal static class SqlJsonCodec
         if (type is DecimalType decimalType)
         {
             var maxIntegerDigits = decimalType.Precision - decimalType.Scale;
-            return IsShort(reader.ValueSpan) && WholeLength(reader.ValueSpan) < maxIntegerDigits;
+            return FitsInDecimal(reader.ValueSpan) && GetIntegerPartLength(reader.ValueSpan) < maxIntegerDigits;
         }
 
         return type == SqlType.Double;
     }
 
     /// <summary>Whether a <see cref="decimal"/> is sure to hold every digit of a number.</summary>
-    private static bool IsShort(ReadOnlySpan<byte> number) =>
+    private static bool FitsInDecimal(ReadOnlySpan<byte> number) =>
         number.Length <= MaxDecimalDigits && !number.ContainsAny((byte)'e', (byte)'E');
 
     /// <summary>The characters before the point. Rounding may add one digit to them.</summary>
-    private static int WholeLength(ReadOnlySpan<byte> number)
+    private static int GetIntegerPartLength(ReadOnlySpan<byte> number)
     {
         var point = number.IndexOf((byte)'.');
         return point >= 0 ? point : number.Length;
@@ -182,12 +182,12 @@ internal static class SqlJsonCodec
             case JsonTokenType.Number when type == SqlType.Double && reader.TryGetDouble(out var number):
                 return number;
             case JsonTokenType.Number when type is DecimalType decimalType:
-                if (IsShort(reader.ValueSpan))
+                if (FitsInDecimal(reader.ValueSpan))
                 {
                     return Decimals.Fit(reader.GetDecimal(), decimalType);
                 }
 
-                return Casts.Read(Encoding.UTF8.GetString(reader.ValueSpan), decimalType);
+                return Casts.ParseDecimal(Encoding.UTF8.GetString(reader.ValueSpan), decimalType);
             default:
                 using (var document = JsonDocument.ParseValue(ref reader))
                 {
@@ -207,14 +207,14 @@ internal static class SqlJsonCodec
         switch (type)
         {
             case StructType structType:
-                var root = Expect(json, JsonValueKind.Object, type);
+                var root = RequireKind(json, JsonValueKind.Object, type);
                 return structType.Fields.Select(field => ReadField(root, field.Name, field.Type)).ToArray();
             case ArrayType array:
-                return Expect(json, JsonValueKind.Array, type).EnumerateArray().Select(item => Read(item, array.Item)).ToList();
+                return RequireKind(json, JsonValueKind.Array, type).EnumerateArray().Select(item => Read(item, array.Item)).ToList();
             case MapType map:
                 // If a key occurs twice, its last value counts.
                 var entries = new Dictionary<object, object?>();
-                foreach (var entry in Expect(json, JsonValueKind.Object, type).EnumerateObject())
+                foreach (var entry in RequireKind(json, JsonValueKind.Object, type).EnumerateObject())
                 {
                     var castKey = Casts.Find(SqlType.String, map.Key)!;
                     entries[castKey(entry.Name)!] = Read(entry.Value, map.Value);
@@ -222,9 +222,9 @@ internal static class SqlJsonCodec
 
                 return entries;
             case DecimalType digits:
-                return Number(json, type, text => Casts.Read(text, digits));
+                return ParseNumber(json, type, text => Casts.ParseDecimal(text, digits));
             case FloatType:
-                return Number(json, type, text => float.Parse(text, CultureInfo.InvariantCulture));
+                return ParseNumber(json, type, text => float.Parse(text, CultureInfo.InvariantCulture));
         }
 
         return ReadScalar(json, type);
@@ -234,14 +234,14 @@ internal static class SqlJsonCodec
     {
         if (type == SqlType.String)
         {
-            return TextOf(json);
+            return ReadAsText(json);
         }
 
         if (type == SqlType.Boolean)
         {
             if (json.ValueKind is not (JsonValueKind.True or JsonValueKind.False))
             {
-                throw Wrong(json, type);
+                throw CreateTypeMismatchError(json, type);
             }
 
             return json.GetBoolean();
@@ -249,25 +249,25 @@ internal static class SqlJsonCodec
 
         if (type == SqlType.Bytes)
         {
-            return Convert.FromBase64String(Expect(json, JsonValueKind.String, type).GetString()!);
+            return Convert.FromBase64String(RequireKind(json, JsonValueKind.String, type).GetString()!);
         }
 
         if (type == SqlType.Double)
         {
-            return Number(json, type, text => double.Parse(text, CultureInfo.InvariantCulture));
+            return ParseNumber(json, type, text => double.Parse(text, CultureInfo.InvariantCulture));
         }
 
         if (type == SqlType.Bigint || type == SqlType.Timestamp)
         {
-            return Whole<long>(json, type);
+            return ReadInteger<long>(json, type);
         }
 
-        return Whole<int>(json, type);
+        return ReadInteger<int>(json, type);
     }
 
     private static object? ReadField(JsonElement parent, string name, SqlType type)
     {
-        if (Find(parent, name) is not { } json)
+        if (FindProperty(parent, name) is not { } json)
         {
             return null;
         }
@@ -276,7 +276,7 @@ internal static class SqlJsonCodec
         {
             return Read(json, type);
         }
-        catch (Exception e) when (FieldException.IsOfValue(e))
+        catch (Exception e) when (FieldException.IsCausedByValue(e))
         {
             throw FieldException.Of(name, type, e);
         }
@@ -284,8 +284,8 @@ internal static class SqlJsonCodec
 
     /// <summary>Like ksqlDB, cuts the fraction off a number. Unlike it, refuses a number that is too large
     /// instead of keeping its lowest bits.</summary>
-    private static T Whole<T>(JsonElement json, SqlType type)
-        where T : IBinaryInteger<T> => Number(json, type, text =>
+    private static T ReadInteger<T>(JsonElement json, SqlType type)
+        where T : IBinaryInteger<T> => ParseNumber(json, type, text =>
         {
             try
             {
@@ -304,7 +304,7 @@ internal static class SqlJsonCodec
         });
 
     /// <summary>Finds a member by its exact name, or else case-insensitively.</summary>
-    public static JsonElement? Find(JsonElement json, string name)
+    public static JsonElement? FindProperty(JsonElement json, string name)
     {
         if (json.TryGetProperty(name, out var found))
         {
@@ -322,35 +322,35 @@ internal static class SqlJsonCodec
         return null;
     }
 
-    private static string TextOf(JsonElement json) => json.ValueKind switch
+    private static string ReadAsText(JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.String => json.GetString()!,
         JsonValueKind.Null => "null",
-        JsonValueKind.Array => $"[{string.Join(", ", json.EnumerateArray().Select(item => TextOf(item)))}]",
-        JsonValueKind.Object => WithoutSpaces(json),
+        JsonValueKind.Array => $"[{string.Join(", ", json.EnumerateArray().Select(item => ReadAsText(item)))}]",
+        JsonValueKind.Object => FormatCompact(json),
         _ => json.GetRawText(),
     };
 
-    private static string WithoutSpaces(JsonElement json) =>
+    private static string FormatCompact(JsonElement json) =>
         JsonWriting.ToText(json.WriteTo, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
 
-    private static T Number<T>(JsonElement json, SqlType type, Func<string, T> parse) => json.ValueKind switch
+    private static T ParseNumber<T>(JsonElement json, SqlType type, Func<string, T> parse) => json.ValueKind switch
     {
         JsonValueKind.Number => parse(json.GetRawText()),
         JsonValueKind.String => parse(json.GetString()!),
-        _ => throw Wrong(json, type),
+        _ => throw CreateTypeMismatchError(json, type),
     };
 
-    private static JsonElement Expect(JsonElement json, JsonValueKind kind, SqlType type)
+    private static JsonElement RequireKind(JsonElement json, JsonValueKind kind, SqlType type)
     {
         if (json.ValueKind != kind)
         {
-            throw Wrong(json, type);
+            throw CreateTypeMismatchError(json, type);
         }
 
         return json;
     }
 
-    private static FormatException Wrong(JsonElement json, SqlType type) =>
+    private static FormatException CreateTypeMismatchError(JsonElement json, SqlType type) =>
         new($"A JSON {json.ValueKind} cannot be read as {type}.");
 }

@@ -23,7 +23,7 @@ internal sealed record AggregateCall(
 {
     /// <summary>An argument that must be a positive integer literal.</summary>
     /// <exception cref="SqlException">The argument is not an integer literal, or is below 1.</exception>
-    public int CountAt(int index)
+    public int GetCountArgument(int index)
     {
         if (Literals[index] is not int count || count <= 0)
         {
@@ -33,7 +33,7 @@ internal sealed record AggregateCall(
         return count;
     }
 
-    public bool FlagAt(int index)
+    public bool GetFlagArgument(int index)
     {
         if (Literals[index] is not bool flag)
         {

@@ -16,7 +16,7 @@ internal sealed record AggregateDefinition(
     /// <param name="types">The types of the arguments.</param>
     /// <param name="literals">The values of the literal arguments.</param>
     /// <exception cref="SqlException">No overload accepts these arguments.</exception>
-    public Aggregate Call(IReadOnlyList<SqlType> types, IReadOnlyList<object?> literals, IReadOnlyDictionary<string, string> settings)
+    public Aggregate ResolveCall(IReadOnlyList<SqlType> types, IReadOnlyList<object?> literals, IReadOnlyDictionary<string, string> settings)
     {
         var best = Forms.Select(form => (Distance: form.Signature.Match(types, out _), form.Make))
             .Where(entry => entry.Distance is not null)
@@ -24,7 +24,7 @@ internal sealed record AggregateDefinition(
             .FirstOrDefault();
         if (best.Make is null)
         {
-            throw FunctionCatalog.Rejection(Name, types, Forms.Select(form => form.Signature));
+            throw FunctionCatalog.CreateNoOverloadError(Name, types, Forms.Select(form => form.Signature));
         }
 
         var aggregate = best.Make(new AggregateCall(Name, types, literals, settings));

@@ -6,27 +6,27 @@ namespace Milena.Sql.Functions;
 /// <summary>Functions that convert between bytes and strings or numbers.</summary>
 internal static class BytesFunctions
 {
-    private const string Encodings = " Encodings are hex, utf8, ascii and base64.";
-    private const string Orders = " They are in the order BIG_ENDIAN, unless LITTLE_ENDIAN is given.";
+    private const string EncodingsNote = " Encodings are hex, utf8, ascii and base64.";
+    private const string ByteOrderNote = " They are in the order BIG_ENDIAN, unless LITTLE_ENDIAN is given.";
 
     public static void AddTo(FunctionCatalog catalog)
     {
-        catalog.Define("TO_BYTES", "The bytes of a text in an encoding." + Encodings)
-            .Form("text STRING, encoding STRING -> BYTES", arguments => BytesOf((string)arguments[0]!, (string)arguments[1]!));
-        catalog.Define("FROM_BYTES", "Bytes as a text in an encoding." + Encodings)
-            .Form("bytes BYTES, encoding STRING -> STRING", arguments => TextOf((byte[])arguments[0]!, (string)arguments[1]!));
-        catalog.Define("ENCODE", "Brings a text from one encoding into another." + Encodings)
+        catalog.Define("TO_BYTES", "The bytes of a text in an encoding." + EncodingsNote)
+            .Form("text STRING, encoding STRING -> BYTES", arguments => ToBytes((string)arguments[0]!, (string)arguments[1]!));
+        catalog.Define("FROM_BYTES", "Bytes as a text in an encoding." + EncodingsNote)
+            .Form("bytes BYTES, encoding STRING -> STRING", arguments => FromBytes((byte[])arguments[0]!, (string)arguments[1]!));
+        catalog.Define("ENCODE", "Brings a text from one encoding into another." + EncodingsNote)
             .Form(
                 "text STRING, from STRING, to STRING -> STRING",
-                arguments => Encode((string)arguments[0]!, (string)arguments[1]!, (string)arguments[2]!));
-        AddNumber(
-            catalog, "INT_FROM_BYTES", "The INTEGER that 4 bytes hold." + Orders, "INTEGER", 4, bytes => BinaryPrimitives.ReadInt32BigEndian(bytes));
-        AddNumber(
-            catalog, "BIGINT_FROM_BYTES", "The BIGINT that 8 bytes hold." + Orders, "BIGINT", 8, bytes => BinaryPrimitives.ReadInt64BigEndian(bytes));
-        AddNumber(
+                arguments => ConvertEncoding((string)arguments[0]!, (string)arguments[1]!, (string)arguments[2]!));
+        DefineNumberFromBytes(
+            catalog, "INT_FROM_BYTES", "The INTEGER that 4 bytes hold." + ByteOrderNote, "INTEGER", 4, bytes => BinaryPrimitives.ReadInt32BigEndian(bytes));
+        DefineNumberFromBytes(
+            catalog, "BIGINT_FROM_BYTES", "The BIGINT that 8 bytes hold." + ByteOrderNote, "BIGINT", 8, bytes => BinaryPrimitives.ReadInt64BigEndian(bytes));
+        DefineNumberFromBytes(
             catalog,
             "DOUBLE_FROM_BYTES",
-            "The DOUBLE that 8 bytes hold." + Orders,
+            "The DOUBLE that 8 bytes hold." + ByteOrderNote,
             "DOUBLE",
             8,
             bytes => BinaryPrimitives.ReadDoubleBigEndian(bytes));
@@ -64,7 +64,7 @@ internal static class BytesFunctions
         return parts;
     }
 
-    private static void AddNumber(FunctionCatalog catalog, string name, string description, string type, int size, Func<byte[], object> readBigEndian)
+    private static void DefineNumberFromBytes(FunctionCatalog catalog, string name, string description, string type, int size, Func<byte[], object> readBigEndian)
     {
         object ReadNumber(byte[] bytes, string order)
         {
@@ -86,14 +86,14 @@ internal static class BytesFunctions
             .Form($"bytes BYTES, order STRING -> {type}", arguments => ReadNumber((byte[])arguments[0]!, (string)arguments[1]!));
     }
 
-    private static string Encode(string text, string from, string to)
+    private static string ConvertEncoding(string text, string from, string to)
     {
         if (from.Equals("hex", StringComparison.OrdinalIgnoreCase))
         {
             text = ExtractHexDigits(text);
         }
 
-        var result = TextOf(BytesOf(text, from), to);
+        var result = FromBytes(ToBytes(text, from), to);
         return to.Equals("hex", StringComparison.OrdinalIgnoreCase) ? result.ToLowerInvariant() : result;
     }
 
@@ -110,17 +110,17 @@ internal static class BytesFunctions
         return isQuoted ? text[2..^1] : text;
     }
 
-    private static byte[] BytesOf(string text, string encoding) => encoding.ToUpperInvariant() switch
+    private static byte[] ToBytes(string text, string encoding) => encoding.ToUpperInvariant() switch
     {
         "HEX" => Convert.FromHexString(text),
         "UTF8" => Encoding.UTF8.GetBytes(text),
         "ASCII" => Encoding.ASCII.GetBytes(text),
-        "BASE64" => Values.OfBase64(text),
-        _ => throw Unknown(encoding),
+        "BASE64" => Values.DecodeBase64(text),
+        _ => throw CreateUnknownEncodingError(encoding),
     };
 
     /// <remarks>Bytes that are not ASCII become the replacement character U+FFFD.</remarks>
-    private static string TextOf(byte[] bytes, string encoding) => encoding.ToUpperInvariant() switch
+    private static string FromBytes(byte[] bytes, string encoding) => encoding.ToUpperInvariant() switch
     {
         "HEX" => Convert.ToHexString(bytes),
         "UTF8" => Encoding.UTF8.GetString(bytes),
@@ -132,8 +132,8 @@ internal static class BytesFunctions
             }
         }),
         "BASE64" => Convert.ToBase64String(bytes),
-        _ => throw Unknown(encoding),
+        _ => throw CreateUnknownEncodingError(encoding),
     };
 
-    private static ArgumentException Unknown(string encoding) => new($"The encoding '{encoding}' is unknown. There are hex, utf8, ascii and base64.");
+    private static ArgumentException CreateUnknownEncodingError(string encoding) => new($"The encoding '{encoding}' is unknown. There are hex, utf8, ascii and base64.");
 }

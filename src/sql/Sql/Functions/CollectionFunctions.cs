@@ -9,21 +9,21 @@ internal static class CollectionFunctions
 
     public static void AddTo(FunctionCatalog catalog)
     {
-        catalog.Define("ARRAY_LENGTH", "The number of items of an array.").Form("items ARRAY<T> -> INTEGER", arguments => Items(arguments[0]).Count);
+        catalog.Define("ARRAY_LENGTH", "The number of items of an array.").Form("items ARRAY<T> -> INTEGER", arguments => AsList(arguments[0]).Count);
         catalog.Define("ARRAY_CONTAINS", "Whether an array has an item; false for a null array.")
             .Form(
                 "items ARRAY<T>, item T -> BOOLEAN",
-                arguments => arguments[0] is not null && Items(arguments[0]).Contains(arguments[1], SameValues),
+                arguments => arguments[0] is not null && AsList(arguments[0]).Contains(arguments[1], SameValues),
                 takesNull: true);
         catalog.Define("ARRAY_DISTINCT", "The different items of an array, in the order in which they come first.")
-            .Form("items ARRAY<T> -> ARRAY<T>", arguments => Items(arguments[0]).Distinct(SameValues).ToList());
+            .Form("items ARRAY<T> -> ARRAY<T>", arguments => AsList(arguments[0]).Distinct(SameValues).ToList());
         catalog.Define("ARRAY_EXCEPT", "The different items of one array that another does not have.")
-            .Form("items ARRAY<T>, without ARRAY<T> -> ARRAY<T>", arguments => Items(arguments[0]).Except(Items(arguments[1]), SameValues).ToList());
+            .Form("items ARRAY<T>, without ARRAY<T> -> ARRAY<T>", arguments => AsList(arguments[0]).Except(AsList(arguments[1]), SameValues).ToList());
         catalog.Define("ARRAY_INTERSECT", "The different items that both arrays have.")
             .Form(
-                "items ARRAY<T>, others ARRAY<T> -> ARRAY<T>", arguments => Items(arguments[0]).Intersect(Items(arguments[1]), SameValues).ToList());
+                "items ARRAY<T>, others ARRAY<T> -> ARRAY<T>", arguments => AsList(arguments[0]).Intersect(AsList(arguments[1]), SameValues).ToList());
         catalog.Define("ARRAY_UNION", "The different items of both arrays.")
-            .Form("items ARRAY<T>, others ARRAY<T> -> ARRAY<T>", arguments => Items(arguments[0]).Union(Items(arguments[1]), SameValues).ToList());
+            .Form("items ARRAY<T>, others ARRAY<T> -> ARRAY<T>", arguments => AsList(arguments[0]).Union(AsList(arguments[1]), SameValues).ToList());
         catalog.Define("ARRAY_CONCAT", "The items of one array, and those of another behind them.")
             .Form(
                 "items ARRAY<T>, others ARRAY<T> -> ARRAY<T>",
@@ -37,19 +37,19 @@ internal static class CollectionFunctions
         catalog.Define("ARRAY_MAX", "The largest item of an array; nulls are ignored.")
             .Form(
                 "items ARRAY<T> -> T",
-                arguments => Items(arguments[0]).OfType<object>().DefaultIfEmpty(null!).Max(Comparer<object>.Create(Values.Compare)));
+                arguments => AsList(arguments[0]).OfType<object>().DefaultIfEmpty(null!).Max(Comparer<object>.Create(Values.Compare)));
         catalog.Define("ARRAY_MIN", "The smallest item of an array; nulls are ignored.")
             .Form(
                 "items ARRAY<T> -> T",
-                arguments => Items(arguments[0]).OfType<object>().DefaultIfEmpty(null!).Min(Comparer<object>.Create(Values.Compare)));
+                arguments => AsList(arguments[0]).OfType<object>().DefaultIfEmpty(null!).Min(Comparer<object>.Create(Values.Compare)));
         catalog.Define("ARRAY_SORT", "The items of an array in ascending (ASC) or descending (DESC) order; nulls come last.")
-            .Form("items ARRAY<T> -> ARRAY<T>", arguments => Sort(Items(arguments[0]), "ASC"))
-            .Form("items ARRAY<T>, direction STRING -> ARRAY<T>", arguments => Sort(Items(arguments[0]), (string)arguments[1]!));
+            .Form("items ARRAY<T> -> ARRAY<T>", arguments => SortItems(AsList(arguments[0]), "ASC"))
+            .Form("items ARRAY<T>, direction STRING -> ARRAY<T>", arguments => SortItems(AsList(arguments[0]), (string)arguments[1]!));
         catalog.Define("ARRAY_JOIN", "The items of an array as one text with a delimiter between them, a comma unless given.")
-            .FormOfTypes("items ARRAY<T> -> STRING", types => arguments => Join(arguments[0], types[0], ","))
+            .FormOfTypes("items ARRAY<T> -> STRING", types => arguments => JoinItems(arguments[0], types[0], ","))
             .FormOfTypes(
                 "items ARRAY<T>, delimiter STRING -> STRING",
-                types => arguments => Join(arguments[0], types[0], (string?)arguments[1] ?? ""),
+                types => arguments => JoinItems(arguments[0], types[0], (string?)arguments[1] ?? ""),
                 takesNull: true);
         catalog.Define(
             "SLICE",
@@ -57,7 +57,7 @@ internal static class CollectionFunctions
                 + "null is the result where the array is shorter.")
             .Form(
                 "items ARRAY<T>, from INTEGER, to INTEGER -> ARRAY<T>",
-                arguments => arguments[0] is null ? null : Slice(Items(arguments[0]), (int?)arguments[1], (int?)arguments[2]),
+                arguments => arguments[0] is null ? null : SliceItems(AsList(arguments[0]), (int?)arguments[1], (int?)arguments[2]),
                 takesNull: true);
         catalog.Define("AS_VALUE", "The same value. It copies a key column into the value of a record.")
             .Form("key T -> T", arguments => arguments[0]);
@@ -67,17 +67,17 @@ internal static class CollectionFunctions
     private static void DefineLambdaFunctions(FunctionCatalog catalog)
     {
         catalog.Define("TRANSFORM", "Each item of an array, or each key and value of a map, as functions change it.", category: "LAMBDA")
-            .Form("items ARRAY<T>, change (T) => U -> ARRAY<U>", arguments => Items(arguments[0]).ConvertAll(item => Collect(arguments[1], item)))
+            .Form("items ARRAY<T>, change (T) => U -> ARRAY<U>", arguments => AsList(arguments[0]).ConvertAll(item => InvokeAndReserve(arguments[1], item)))
             .Form(
                 "map MAP<K, V>, key (K, V) => T, value (K, V) => U -> MAP<T, U>",
-                arguments => MapFunctions.Transform(MapFunctions.Map(arguments[0]), arguments[1], arguments[2]));
+                arguments => MapFunctions.Transform(MapFunctions.AsMap(arguments[0]), arguments[1], arguments[2]));
         catalog.Define("FILTER", "The items of an array, or the entries of a map, for which a function gives true.", category: "LAMBDA")
             .Form(
                 "items ARRAY<T>, condition (T) => BOOLEAN -> ARRAY<T>",
-                arguments => Items(arguments[0]).FindAll(item => Call(arguments[1], item) is true))
+                arguments => AsList(arguments[0]).FindAll(item => InvokeLambda(arguments[1], item) is true))
             .Form(
                 "map MAP<K, V>, condition (K, V) => BOOLEAN -> MAP<K, V>",
-                arguments => MapFunctions.Map(arguments[0]).Where(entry => Call(arguments[1], entry.Key, entry.Value) is true).ToDictionary());
+                arguments => MapFunctions.AsMap(arguments[0]).Where(entry => InvokeLambda(arguments[1], entry.Key, entry.Value) is true).ToDictionary());
         catalog.Define(
             "REDUCE",
             "Goes through an array or a map with a function that gets what it gave last, and an item or a key and value.",
@@ -92,15 +92,15 @@ internal static class CollectionFunctions
                 takesNull: true);
     }
 
-    public static List<object?> Items(object? value) => value as List<object?> ?? [.. ((IList)value!).Cast<object?>()];
+    public static List<object?> AsList(object? value) => value as List<object?> ?? [.. ((IList)value!).Cast<object?>()];
 
     /// <summary>Calls a lambda.</summary>
-    public static object? Call(object? function, params object?[] arguments) => ((Func<object?[], object?>)function!)(arguments);
+    public static object? InvokeLambda(object? function, params object?[] arguments) => ((Func<object?[], object?>)function!)(arguments);
 
     /// <summary>Calls a lambda whose results are all kept, and reserves the memory of the result.</summary>
-    public static object? Collect(object? function, params object?[] arguments)
+    public static object? InvokeAndReserve(object? function, params object?[] arguments)
     {
-        var result = Call(function, arguments);
+        var result = InvokeLambda(function, arguments);
         CallGuard.Reserve(Sizes.Entry + Sizes.Of(result));
         return result;
     }
@@ -112,7 +112,7 @@ internal static class CollectionFunctions
             return first ?? second;
         }
 
-        return Items(first).Concat(Items(second)).ToList();
+        return AsList(first).Concat(AsList(second)).ToList();
     }
 
     private static List<object?>? RemoveItem(object? items, object? unwanted)
@@ -122,7 +122,7 @@ internal static class CollectionFunctions
             return null;
         }
 
-        return Items(items).Where(item => !Values.AreEqual(item, unwanted)).ToList();
+        return AsList(items).Where(item => !Values.AreEqual(item, unwanted)).ToList();
     }
 
     private static object? ReduceArray(object? items, object? state, object? reducer)
@@ -132,9 +132,9 @@ internal static class CollectionFunctions
             return state;
         }
 
-        foreach (var item in Items(items))
+        foreach (var item in AsList(items))
         {
-            state = Call(reducer, state, item);
+            state = InvokeLambda(reducer, state, item);
         }
 
         return state;
@@ -147,15 +147,15 @@ internal static class CollectionFunctions
             return state;
         }
 
-        foreach (var (key, value) in MapFunctions.InOrder(map))
+        foreach (var (key, value) in MapFunctions.InJavaOrder(map))
         {
-            state = Call(reducer, state, key, value);
+            state = InvokeLambda(reducer, state, key, value);
         }
 
         return state;
     }
 
-    private static string? Join(object? items, SqlType? type, string delimiter)
+    private static string? JoinItems(object? items, SqlType? type, string delimiter)
     {
         if (items is null)
         {
@@ -169,11 +169,11 @@ internal static class CollectionFunctions
             throw new ArgumentException($"ARRAY_JOIN takes texts, numbers and Booleans, and not {itemType}.");
         }
 
-        var texts = Items(items).Select(item => item is null ? "null" : Values.TextOf(item, itemType));
+        var texts = AsList(items).Select(item => item is null ? "null" : Values.TextOf(item, itemType));
         return TextFunctions.Join(delimiter, [.. texts]);
     }
 
-    private static List<object?>? Sort(List<object?> items, string direction)
+    private static List<object?>? SortItems(List<object?> items, string direction)
     {
         var sorted = items.OfType<object>().Order(Comparer<object>.Create(Values.Compare));
         return direction.ToUpperInvariant() switch
@@ -184,7 +184,7 @@ internal static class CollectionFunctions
         };
     }
 
-    private static List<object?>? Slice(List<object?> items, int? from, int? to)
+    private static List<object?>? SliceItems(List<object?> items, int? from, int? to)
     {
         var start = (from ?? 1) - 1;
         var end = to ?? items.Count;

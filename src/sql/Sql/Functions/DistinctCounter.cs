@@ -10,24 +10,24 @@ namespace Milena.Sql.Functions;
 /// </summary>
 internal static class DistinctCounter
 {
-    private const int GroupBits = 14;
-    private const int Groups = 1 << GroupBits;
+    private const int RegisterBits = 14;
+    private const int RegisterCount = 1 << RegisterBits;
     private const int HashSize = sizeof(ulong);
     private const ulong FnvOffsetBasis = 14695981039346656037UL;
     private const ulong FnvPrime = 1099511628211UL;
 
     /// <summary>HyperLogLog's constant alpha for this number of registers.</summary>
-    private const double BiasCorrection = 0.7213 / (1 + (1.079 / Groups));
+    private const double BiasCorrection = 0.7213 / (1 + (1.079 / RegisterCount));
 
-    private const double LinearCountingLimit = 2.5 * Groups;
+    private const double LinearCountingLimit = 2.5 * RegisterCount;
 
     /// <param name="state">Not modified.</param>
-    public static byte[] Add(byte[] state, string text) => AddHash(state, HashOf(text));
+    public static byte[] Add(byte[] state, string text) => AddHash(state, ComputeHash(text));
 
     /// <summary>The state for the union of both sets.</summary>
     public static byte[] Merge(byte[] left, byte[] right)
     {
-        if (left.Length == Groups && right.Length == Groups)
+        if (left.Length == RegisterCount && right.Length == RegisterCount)
         {
             return [.. left.Zip(right, Math.Max)];
         }
@@ -43,17 +43,17 @@ internal static class DistinctCounter
 
     public static long Count(byte[] state)
     {
-        if (state.Length < Groups)
+        if (state.Length < RegisterCount)
         {
             return state.Length / HashSize;
         }
 
-        var estimate = BiasCorrection * Groups * Groups / state.Sum(run => Math.Pow(2, -run));
+        var estimate = BiasCorrection * RegisterCount * RegisterCount / state.Sum(run => Math.Pow(2, -run));
         var emptyRegisters = state.Count(run => run == 0);
         // For small counts, the number of empty registers gives a better estimate (linear counting).
         if (estimate <= LinearCountingLimit && emptyRegisters > 0)
         {
-            estimate = Groups * Math.Log((double)Groups / emptyRegisters);
+            estimate = RegisterCount * Math.Log((double)RegisterCount / emptyRegisters);
         }
 
         return (long)Math.Round(estimate);
@@ -61,9 +61,9 @@ internal static class DistinctCounter
 
     private static byte[] AddHash(byte[] state, ulong hash)
     {
-        if (state.Length == Groups)
+        if (state.Length == RegisterCount)
         {
-            return WithHash(state, hash);
+            return AddToRegisters(state, hash);
         }
 
         for (var position = 0; position < state.Length; position += HashSize)
@@ -77,31 +77,31 @@ internal static class DistinctCounter
         var hashes = new byte[state.Length + HashSize];
         state.CopyTo(hashes, 0);
         BinaryPrimitives.WriteUInt64BigEndian(hashes.AsSpan(state.Length), hash);
-        if (hashes.Length < Groups)
+        if (hashes.Length < RegisterCount)
         {
             return hashes;
         }
 
-        var registers = new byte[Groups];
+        var registers = new byte[RegisterCount];
         for (var position = 0; position < hashes.Length; position += HashSize)
         {
-            Note(registers, BinaryPrimitives.ReadUInt64BigEndian(hashes.AsSpan(position)));
+            TryRaiseRegister(registers, BinaryPrimitives.ReadUInt64BigEndian(hashes.AsSpan(position)));
         }
 
         return registers;
     }
 
-    private static byte[] WithHash(byte[] registers, ulong hash)
+    private static byte[] AddToRegisters(byte[] registers, ulong hash)
     {
         var changed = (byte[])registers.Clone();
-        return Note(changed, hash) ? changed : registers;
+        return TryRaiseRegister(changed, hash) ? changed : registers;
     }
 
-    private static bool Note(byte[] registers, ulong hash)
+    private static bool TryRaiseRegister(byte[] registers, ulong hash)
     {
-        var index = (int)(hash >> (64 - GroupBits));
+        var index = (int)(hash >> (64 - RegisterBits));
         // The added bit ends the run when all remaining bits of the hash are zero.
-        var remainingBits = (hash << GroupBits) | (1UL << (GroupBits - 1));
+        var remainingBits = (hash << RegisterBits) | (1UL << (RegisterBits - 1));
         var run = (byte)(BitOperations.LeadingZeroCount(remainingBits) + 1);
         if (registers[index] >= run)
         {
@@ -113,7 +113,7 @@ internal static class DistinctCounter
     }
 
     /// <summary>FNV-1a with an extra mixing step. The hash must be the same on every machine, because it is stored in the state.</summary>
-    private static ulong HashOf(string text)
+    private static ulong ComputeHash(string text)
     {
         var hash = FnvOffsetBasis;
         foreach (var value in Encoding.UTF8.GetBytes(text))

@@ -51,7 +51,7 @@ internal sealed class FunctionCatalog
         _aggregates = aggregates;
     }
 
-    public static FunctionCatalog Standard { get; } = Create();
+    public static FunctionCatalog Standard { get; } = CreateStandardCatalog();
 
     /// <summary>Settings such as <c>ksql.functions.collect_list.limit</c>.</summary>
     public IReadOnlyDictionary<string, string> Settings { get; private init; } = new Dictionary<string, string>();
@@ -93,7 +93,7 @@ internal sealed class FunctionCatalog
 
     public bool HasAggregate(string name) => _aggregates.ContainsKey(name);
 
-    public bool HasTable(string name) => _byName.TryGetValue(name, out var definition) && definition.Kind == FunctionKind.Table;
+    public bool HasTableFunction(string name) => _byName.TryGetValue(name, out var definition) && definition.Kind == FunctionKind.Table;
 
     /// <summary>Whether an expression is the call of an aggregate function.</summary>
     public bool IsAggregate(Expression expression) =>
@@ -103,7 +103,7 @@ internal sealed class FunctionCatalog
     /// <param name="arguments">The compiled arguments of the call.</param>
     /// <exception cref="SqlException">No overload accepts these arguments.</exception>
     public Aggregate FindAggregate(Call call, Compiled[] arguments) =>
-        _aggregates[call.Name].Call(
+        _aggregates[call.Name].ResolveCall(
             [.. arguments.Select(argument => argument.Type ?? SqlType.String)],
             [.. call.Arguments.Select(argument => (argument as Literal)?.Value)],
             Settings);
@@ -120,7 +120,7 @@ internal sealed class FunctionCatalog
                 throw new SqlException($"The aggregate function {name} cannot stand here.");
             }
 
-            throw Unknown(name);
+            throw CreateUnknownFunctionError(name);
         }
 
         if (definition.Kind != kind)
@@ -156,15 +156,15 @@ internal sealed class FunctionCatalog
         var calls = expressions.SelectMany(expression => expression.All).OfType<Call>();
         if (calls.FirstOrDefault(call => !Has(call.Name)) is { } unknown)
         {
-            throw Unknown(unknown.Name);
+            throw CreateUnknownFunctionError(unknown.Name);
         }
     }
 
     /// <summary>The error for arguments that match no overload. It lists the valid signatures.</summary>
-    public static SqlException Rejection(string name, IEnumerable<SqlType?> arguments, IEnumerable<Signature> forms)
+    public static SqlException CreateNoOverloadError(string name, IEnumerable<SqlType?> arguments, IEnumerable<Signature> forms)
     {
         var argumentTypes = string.Join(", ", arguments.Select(type => type?.ToString() ?? "NULL"));
-        var signatures = string.Join("; ", forms.Select(form => form.TextOf(name)));
+        var signatures = string.Join("; ", forms.Select(form => form.Format(name)));
         return new SqlException($"{name} has no form that takes ({argumentTypes}). Its forms are: {signatures}");
     }
 
@@ -187,7 +187,7 @@ internal sealed class FunctionCatalog
 
         if (best is null)
         {
-            throw Rejection(definition.Name, arguments, definition.Forms.Select(form => form.Signature));
+            throw CreateNoOverloadError(definition.Name, arguments, definition.Forms.Select(form => form.Signature));
         }
 
         return (best, bestBindings!);
@@ -209,33 +209,33 @@ internal sealed class FunctionCatalog
         [.. aggregate.Forms.Select(form => form.Signature)],
         aggregate.Origin);
 
-    private static FunctionCatalog Create()
+    private static FunctionCatalog CreateStandardCatalog()
     {
         var catalog = new FunctionCatalog([], Aggregates.All);
-        catalog.Add("MATHEMATICAL", NumberFunctions.AddTo);
-        catalog.Add("STRING", TextFunctions.AddTo);
-        catalog.Add("STRING", MaskFunctions.AddTo);
-        catalog.Add("REGULAR EXPRESSION", PatternFunctions.AddTo);
-        catalog.Add("STRING", BytesFunctions.AddTo);
-        catalog.Add("ARRAY", CollectionFunctions.AddTo);
-        catalog.Add("MAP", MapFunctions.AddTo);
-        catalog.Add("JSON", JsonFunctions.AddTo);
-        catalog.Add("URL", UrlFunctions.AddTo);
-        catalog.Add("DATE / TIME", TimeFunctions.AddTo);
-        catalog.Add("TABLE", TableFunctions.AddTo);
+        catalog.AddCategory("MATHEMATICAL", NumberFunctions.AddTo);
+        catalog.AddCategory("STRING", TextFunctions.AddTo);
+        catalog.AddCategory("STRING", MaskFunctions.AddTo);
+        catalog.AddCategory("REGULAR EXPRESSION", PatternFunctions.AddTo);
+        catalog.AddCategory("STRING", BytesFunctions.AddTo);
+        catalog.AddCategory("ARRAY", CollectionFunctions.AddTo);
+        catalog.AddCategory("MAP", MapFunctions.AddTo);
+        catalog.AddCategory("JSON", JsonFunctions.AddTo);
+        catalog.AddCategory("URL", UrlFunctions.AddTo);
+        catalog.AddCategory("DATE / TIME", TimeFunctions.AddTo);
+        catalog.AddCategory("TABLE", TableFunctions.AddTo);
         return catalog;
     }
 
-    private void Add(string category, Action<FunctionCatalog> defineFunctions)
+    private void AddCategory(string category, Action<FunctionCatalog> defineFunctions)
     {
         _category = category;
         defineFunctions(this);
     }
 
-    private SqlException Unknown(string name) =>
-        new($"There is no function named '{name}'.{UnsupportedSql.ForFunction(name) ?? Suggest(name)}");
+    private SqlException CreateUnknownFunctionError(string name) =>
+        new($"There is no function named '{name}'.{UnsupportedSql.ForFunction(name) ?? SuggestSimilarName(name)}");
 
-    private string Suggest(string name) => Spelling.Nearest(name, _byName.Keys) is { } similar ? $" Did you mean {similar}?" : "";
+    private string SuggestSimilarName(string name) => Spelling.Nearest(name, _byName.Keys) is { } similar ? $" Did you mean {similar}?" : "";
 
     /// <summary>A function with all its overloads.</summary>
     internal sealed class Definition(string name, string description, FunctionKind kind, string category)

@@ -5,22 +5,22 @@ namespace Milena.Sql.Functions;
 /// <summary>Functions on JSON strings.</summary>
 internal static class JsonFunctions
 {
-    private static readonly Cache<IReadOnlyList<string>> Paths = new(JsonTexts.PathOf);
+    private static readonly Cache<IReadOnlyList<string>> Paths = new(JsonTexts.ParsePath);
 
     public static void AddTo(FunctionCatalog catalog)
     {
         catalog.Define("EXTRACTJSONFIELD", "What is at a path such as $.items[0].name of a JSON text, as a text; null where there is nothing.")
             .Form(
-                "json STRING, path STRING -> STRING", arguments => Extract(JsonTexts.Parse((string)arguments[0]!), Paths.Get((string)arguments[1]!)));
+                "json STRING, path STRING -> STRING", arguments => ExtractField(JsonTexts.Parse((string)arguments[0]!), Paths.Get((string)arguments[1]!)));
         catalog.Define("IS_JSON_STRING", "Whether a text is JSON.")
             .Form("text STRING -> BOOLEAN", arguments => arguments[0] is string text && IsJson(text), takesNull: true);
         catalog.Define("JSON_ARRAY_CONTAINS", "Whether the array of a JSON text has a value of the same type.")
-            .Form("json STRING, value T -> BOOLEAN", arguments => arguments[0] is string text && Contains(text, arguments[1]), takesNull: true);
+            .Form("json STRING, value T -> BOOLEAN", arguments => arguments[0] is string text && ArrayContains(text, arguments[1]), takesNull: true);
         catalog.Define("JSON_ARRAY_LENGTH", "The number of items in the array of a JSON text; null where it is no array.")
             .Form("json STRING -> INTEGER", arguments => GetArrayLength((string)arguments[0]!));
         catalog.Define(
             "JSON_CONCAT", "Joins JSON texts: objects into one object, where the last value of a name counts, and all else into one array.")
-            .Form("first STRING, texts STRING... -> STRING", arguments => Concat([.. arguments.Select(text => JsonTexts.Parse((string)text!))]));
+            .Form("first STRING, texts STRING... -> STRING", arguments => ConcatDocuments([.. arguments.Select(text => JsonTexts.Parse((string)text!))]));
         catalog.Define("JSON_ITEMS", "The items in the array of a JSON text, each as JSON.")
             .Form("json STRING -> ARRAY<STRING>", arguments => GetItems((string)arguments[0]!));
         catalog.Define("JSON_KEYS", "The names in the object of a JSON text; null where it is no object.")
@@ -45,7 +45,7 @@ internal static class JsonFunctions
             throw new FormatException("JSON_ITEMS needs a JSON array.");
         }
 
-        return json.EnumerateArray().Select(item => (object?)JsonTexts.TextOf(item)).ToList();
+        return json.EnumerateArray().Select(item => (object?)JsonTexts.Serialize(item)).ToList();
     }
 
     private static List<object?>? GetKeys(string text)
@@ -65,7 +65,7 @@ internal static class JsonFunctions
         return JsonTexts.TextOf(value, type);
     }
 
-    private static string? Extract(JsonElement json, IReadOnlyList<string> path)
+    private static string? ExtractField(JsonElement json, IReadOnlyList<string> path)
     {
         foreach (var name in path)
         {
@@ -95,7 +95,7 @@ internal static class JsonFunctions
     {
         JsonValueKind.Undefined => null,
         JsonValueKind.String => json.GetString(),
-        _ => JsonTexts.TextOf(json),
+        _ => JsonTexts.Serialize(json),
     };
 
     private static bool IsJson(string text)
@@ -110,11 +110,11 @@ internal static class JsonFunctions
         }
     }
 
-    private static bool Contains(string text, object? value)
+    private static bool ArrayContains(string text, object? value)
     {
         try
         {
-            return JsonTexts.Parse(text) is { ValueKind: JsonValueKind.Array } array && array.EnumerateArray().Any(item => IsSame(item, value));
+            return JsonTexts.Parse(text) is { ValueKind: JsonValueKind.Array } array && array.EnumerateArray().Any(item => IsEqualToValue(item, value));
         }
         catch (FormatException)
         {
@@ -123,7 +123,7 @@ internal static class JsonFunctions
     }
 
     /// <summary>Compares a JSON value with an SQL value. A number with a decimal point never equals an integer.</summary>
-    private static bool IsSame(JsonElement json, object? value) => value switch
+    private static bool IsEqualToValue(JsonElement json, object? value) => value switch
     {
         null => json.ValueKind == JsonValueKind.Null,
         true => json.ValueKind == JsonValueKind.True,
@@ -137,7 +137,7 @@ internal static class JsonFunctions
 
     private static bool IsFraction(JsonElement number) => number.GetRawText().AsSpan().ContainsAny('.', 'e', 'E');
 
-    private static string? Concat(IReadOnlyList<JsonElement> documents)
+    private static string? ConcatDocuments(IReadOnlyList<JsonElement> documents)
     {
         if (documents.Any(json => json.ValueKind == JsonValueKind.Undefined))
         {
@@ -146,7 +146,7 @@ internal static class JsonFunctions
 
         if (documents.Any(json => json.ValueKind != JsonValueKind.Object))
         {
-            var items = documents.SelectMany(FlattenArray).Select(JsonTexts.TextOf);
+            var items = documents.SelectMany(FlattenArray).Select(JsonTexts.Serialize);
             return $"[{string.Join(',', items)}]";
         }
 
@@ -157,7 +157,7 @@ internal static class JsonFunctions
             fields[field.Name] = field.Value;
         }
 
-        var members = fields.Select(field => $"{JsonTexts.Quote(field.Key)}:{JsonTexts.TextOf(field.Value)}");
+        var members = fields.Select(field => $"{JsonTexts.Quote(field.Key)}:{JsonTexts.Serialize(field.Value)}");
         return $"{{{string.Join(',', members)}}}";
     }
 

@@ -25,7 +25,7 @@ internal static class JsonTexts
             var mayHaveSurrogates = text.Contains("\\ud", StringComparison.OrdinalIgnoreCase);
             if (mayHaveSurrogates)
             {
-                Checked(json);
+                CheckSurrogates(json);
             }
 
             return json;
@@ -36,9 +36,9 @@ internal static class JsonTexts
         }
     }
 
-    public static string TextOf(JsonElement json) => json.ValueKind switch
+    public static string Serialize(JsonElement json) => json.ValueKind switch
     {
-        JsonValueKind.Array => $"[{string.Join(',', json.EnumerateArray().Select(TextOf))}]",
+        JsonValueKind.Array => $"[{string.Join(',', json.EnumerateArray().Select(Serialize))}]",
         JsonValueKind.Object => $"{{{string.Join(',', json.EnumerateObject().Select(FormatProperty))}}}",
         JsonValueKind.String => Quote(json.GetString()!),
         _ => json.GetRawText(),
@@ -49,8 +49,8 @@ internal static class JsonTexts
         (null, _) or (_, null) => "null",
         (IList items, ArrayType array) => $"[{string.Join(',', items.Cast<object?>().Select(item => TextOf(item, array.Item)))}]",
         (IDictionary<object, object?> map, MapType mapType) =>
-            Fields(map.Select(entry => (Values.TextOf(entry.Key, mapType.Key), TextOf(entry.Value, mapType.Value)))),
-        (object?[] fields, StructType structType) => Fields(structType.Fields.Select((field, index) => (field.Name, TextOf(fields[index], field.Type)))),
+            FormatSortedObject(map.Select(entry => (Values.TextOf(entry.Key, mapType.Key), TextOf(entry.Value, mapType.Value)))),
+        (object?[] fields, StructType structType) => FormatSortedObject(structType.Fields.Select((field, index) => (field.Name, TextOf(fields[index], field.Type)))),
         (bool or int or long, _) when type == SqlType.Boolean || type.IsNumber => Values.TextOf(value, type),
         (_, DecimalType) => Values.TextOf(value, type),
         (double number, _) when double.IsFinite(number) => Values.TextOf(number),
@@ -66,7 +66,7 @@ internal static class JsonTexts
 
     /// <summary>The names and indexes of a path such as <c>$.items[0]["first name"]</c>.</summary>
     /// <exception cref="FormatException">The path is invalid.</exception>
-    public static IReadOnlyList<string> PathOf(string path)
+    public static IReadOnlyList<string> ParsePath(string path)
     {
         if (!path.StartsWith('$'))
         {
@@ -158,11 +158,11 @@ internal static class JsonTexts
 
     /// <summary>Checks for escaped unpaired surrogates. The parser accepts them, and they fail only when the string is read.</summary>
     /// <exception cref="InvalidOperationException">The JSON contains an unpaired surrogate.</exception>
-    private static void Checked(JsonElement json) => _ = TextOf(json);
+    private static void CheckSurrogates(JsonElement json) => _ = Serialize(json);
 
-    private static string FormatProperty(JsonProperty property) => $"{Quote(property.Name)}:{TextOf(property.Value)}";
+    private static string FormatProperty(JsonProperty property) => $"{Quote(property.Name)}:{Serialize(property.Value)}";
 
-    private static string Fields(IEnumerable<(string Name, string Value)> fields)
+    private static string FormatSortedObject(IEnumerable<(string Name, string Value)> fields)
     {
         var members = fields.OrderBy(field => field.Name, StringComparer.Ordinal)
             .Select(field => $"{Quote(field.Name)}:{field.Value}");

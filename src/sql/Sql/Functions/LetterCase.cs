@@ -6,30 +6,30 @@ namespace Milena.Sql.Functions;
 internal static class LetterCase
 {
     /// <summary>Each word is a letter followed by its upper-case form, from Unicode's SpecialCasing.txt.</summary>
-    private const string Several = """
+    private const string SpecialCasing = """
         ßSS ŉʼN ǰJ̌ ΐΪ́ ΰΫ́ ևԵՒ ẖH̱ ẗT̈ ẘW̊ ẙY̊ ẚAʾ ὐΥ̓ ὒΥ̓̀ ὔΥ̓́ ὖΥ̓͂ ᾀἈΙ ᾁἉΙ ᾂἊΙ ᾃἋΙ ᾄἌΙ ᾅἍΙ ᾆἎΙ ᾇἏΙ ᾈἈΙ ᾉἉΙ ᾊἊΙ ᾋἋΙ ᾌἌΙ ᾍἍΙ ᾎἎΙ ᾏἏΙ ᾐἨΙ ᾑἩΙ ᾒἪΙ ᾓἫΙ ᾔἬΙ ᾕἭΙ ᾖἮΙ ᾗἯΙ
         ᾘἨΙ ᾙἩΙ ᾚἪΙ ᾛἫΙ ᾜἬΙ ᾝἭΙ ᾞἮΙ ᾟἯΙ ᾠὨΙ ᾡὩΙ ᾢὪΙ ᾣὫΙ ᾤὬΙ ᾥὭΙ ᾦὮΙ ᾧὯΙ ᾨὨΙ ᾩὩΙ ᾪὪΙ ᾫὫΙ ᾬὬΙ ᾭὭΙ ᾮὮΙ ᾯὯΙ ᾲᾺΙ ᾳΑΙ ᾴΆΙ ᾶΑ͂ ᾷΑ͂Ι ᾼΑΙ ῂῊΙ ῃΗΙ ῄΉΙ ῆΗ͂ ῇΗ͂Ι ῌΗΙ ῒΪ̀ ΐΪ́ ῖΙ͂
         ῗΪ͂ ῢΫ̀ ΰΫ́ ῤΡ̓ ῦΥ͂ ῧΫ͂ ῲῺΙ ῳΩΙ ῴΏΙ ῶΩ͂ ῷΩ͂Ι ῼΩΙ ﬀFF ﬁFI ﬂFL ﬃFFI ﬄFFL ﬅST ﬆST ﬓՄՆ ﬔՄԵ ﬕՄԻ ﬖՎՆ ﬗՄԽ ıI ſS
         """;
 
-    private static readonly Dictionary<char, string> Uppers = Several.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
+    private static readonly Dictionary<char, string> SpecialUpperCases = SpecialCasing.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
         .ToDictionary(text => text[0], text => text[1..]);
 
-    private static readonly Dictionary<char, string> Lowers = new() { ['\u0130'] = "i\u0307", ['\u212A'] = "k" };
+    private static readonly Dictionary<char, string> SpecialLowerCases = new() { ['\u0130'] = "i\u0307", ['\u212A'] = "k" };
 
-    public static string Upper(string text) => Replace(text, Uppers).ToUpperInvariant();
+    public static string ToUpper(string text) => ReplaceLetters(text, SpecialUpperCases).ToUpperInvariant();
 
-    public static string Lower(string text)
+    public static string ToLower(string text)
     {
         if (text.Contains('Σ', StringComparison.Ordinal))
         {
-            text = WithLastSigmas(text);
+            text = ReplaceFinalSigmas(text);
         }
 
-        return Replace(text, Lowers).ToLowerInvariant();
+        return ReplaceLetters(text, SpecialLowerCases).ToLowerInvariant();
     }
 
-    private static string Replace(string text, Dictionary<char, string> letters)
+    private static string ReplaceLetters(string text, Dictionary<char, string> letters)
     {
         if (System.Text.Ascii.IsValid(text) || !text.Any(letters.ContainsKey))
         {
@@ -40,17 +40,17 @@ internal static class LetterCase
     }
 
     /// <summary>Converts a sigma at the end of a word to the final sigma, unless it is the word's only letter.</summary>
-    private static string WithLastSigmas(string text) => string.Create(text.Length, text, (result, source) =>
+    private static string ReplaceFinalSigmas(string text) => string.Create(text.Length, text, (result, source) =>
     {
         for (var i = 0; i < source.Length; i++)
         {
-            var isFinalSigma = source[i] == 'Σ' && HasLetter(source, i, step: -1) && !HasLetter(source, i, step: 1);
+            var isFinalSigma = source[i] == 'Σ' && HasAdjacentCasedLetter(source, i, step: -1) && !HasAdjacentCasedLetter(source, i, step: 1);
             result[i] = isFinalSigma ? 'ς' : source[i];
         }
     });
 
     /// <summary>Whether the next character in this direction is a cased letter, ignoring accents and apostrophes.</summary>
-    private static bool HasLetter(string text, int index, int step)
+    private static bool HasAdjacentCasedLetter(string text, int index, int step)
     {
         for (var i = index + step; i >= 0 && i < text.Length; i += step)
         {

@@ -5,7 +5,7 @@ namespace Milena.Sql.Functions;
 /// <summary>Aggregate functions that give arrays and maps, or count what is in them.</summary>
 internal static class ListAggregates
 {
-    private const int MaxTexts = 1000;
+    private const int MaxHistogramEntries = 1000;
 
     public static Aggregate Collect(AggregateCall call, bool isDistinct)
     {
@@ -23,24 +23,24 @@ internal static class ListAggregates
 
         object? AddValue(object? state, object?[] row)
         {
-            if (Items(state).Count >= limit)
+            if (AsList(state).Count >= limit)
             {
                 return state;
             }
 
             var isDuplicate = isDistinct && ContainsValue(state, row[0]);
-            return isDuplicate ? state : new List<object?>([.. Items(state), row[0]]);
+            return isDuplicate ? state : new List<object?>([.. AsList(state), row[0]]);
         }
 
         static object? RemoveLastOccurrence(object? state, object?[] row)
         {
-            var lastIndex = Items(state).FindLastIndex(item => Values.AreEqual(item, row[0]));
+            var lastIndex = AsList(state).FindLastIndex(item => Values.AreEqual(item, row[0]));
             if (lastIndex < 0)
             {
                 return state;
             }
 
-            return Items(state).Where((_, index) => index != lastIndex).ToList();
+            return AsList(state).Where((_, index) => index != lastIndex).ToList();
         }
     }
 
@@ -48,7 +48,7 @@ internal static class ListAggregates
         State: SqlType.Bytes,
         Result: SqlType.Bigint,
         Initial: Array.Empty<byte>(),
-        Add: (state, row) => row[0] is null ? state : DistinctCounter.Add((byte[])state!, TextOf(row[0]!, type)),
+        Add: (state, row) => row[0] is null ? state : DistinctCounter.Add((byte[])state!, FormatValue(row[0]!, type)),
         Remove: null,
         Finish: state => DistinctCounter.Count((byte[])state!),
         Merge: (left, right) => DistinctCounter.Merge((byte[])left!, (byte[])right!));
@@ -74,17 +74,17 @@ internal static class ListAggregates
             throw new SqlException("TOPK needs the number of values as its last argument.");
         }
 
-        var count = call.CountAt(call.Types.Count - 1);
+        var count = call.GetCountArgument(call.Types.Count - 1);
         var columnCount = call.Types.Count - 1;
         if (columnCount == 1)
         {
-            return Largest(call.Types[0], count, item => item!, row => row[0], isDistinct: false);
+            return CreateTopK(call.Types[0], count, item => item!, row => row[0], isDistinct: false);
         }
 
         static string GetFieldName(int index) => index == 0 ? "sort_col" : $"col{index - 1}";
 
         var fields = call.Types.Take(columnCount).Select((type, index) => (GetFieldName(index), type));
-        return Largest(
+        return CreateTopK(
             new StructType([.. fields]),
             count,
             getSortKey: item => ((object?[])item!)[0]!,
@@ -93,25 +93,25 @@ internal static class ListAggregates
     }
 
     public static Aggregate TopDistinct(AggregateCall call) =>
-        Largest(call.Types[0], call.CountAt(1), item => item!, row => row[0], isDistinct: true);
+        CreateTopK(call.Types[0], call.GetCountArgument(1), item => item!, row => row[0], isDistinct: true);
 
-    private static string TextOf(object value, SqlType type) =>
-        type is ArrayType or MapType or StructType ? Casts.TextOfCollection(value, type) : Values.TextOf(value, type);
+    private static string FormatValue(object value, SqlType type) =>
+        type is ArrayType or MapType or StructType ? Casts.FormatCollection(value, type) : Values.TextOf(value, type);
 
-    private static List<object?> Items(object? state) => (List<object?>)state!;
+    private static List<object?> AsList(object? state) => (List<object?>)state!;
 
     private static bool ContainsValue(object? state, object? value) =>
-        Items(state).Exists(item => Values.AreEqual(item, value));
+        AsList(state).Exists(item => Values.AreEqual(item, value));
 
     private static IEnumerable<object?> ConcatStates(object? left, object? right, bool isDistinct)
     {
-        IEnumerable<object?> added = Items(right);
+        IEnumerable<object?> added = AsList(right);
         if (isDistinct)
         {
             added = added.Where(item => !ContainsValue(left, item));
         }
 
-        return Items(left).Concat(added);
+        return AsList(left).Concat(added);
     }
 
     private static object? AddToHistogram(object? state, object? text, long delta)
@@ -122,7 +122,7 @@ internal static class ListAggregates
         }
 
         var counts = (Dictionary<object, object?>)state!;
-        var canAddEntry = delta >= 0 && counts.Count < MaxTexts;
+        var canAddEntry = delta >= 0 && counts.Count < MaxHistogramEntries;
         if (!counts.ContainsKey(text) && !canAddEntry)
         {
             return state;
@@ -150,7 +150,7 @@ internal static class ListAggregates
         return merged;
     }
 
-    private static Aggregate Largest(
+    private static Aggregate CreateTopK(
         SqlType itemType, int count, Func<object?, object> getSortKey, Func<object?[], object?> createItem, bool isDistinct)
     {
         var listType = new ArrayType(itemType);
@@ -172,7 +172,7 @@ internal static class ListAggregates
             }
 
             var isDuplicate = isDistinct && ContainsValue(state, row[0]);
-            return isDuplicate ? state : KeepLargest(Items(state).Append(createItem(row)));
+            return isDuplicate ? state : KeepLargest(AsList(state).Append(createItem(row)));
         }
 
         List<object?> KeepLargest(IEnumerable<object?> items) =>

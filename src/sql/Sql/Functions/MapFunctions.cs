@@ -8,29 +8,29 @@ internal static class MapFunctions
         catalog.Define("AS_MAP", "A map of an array with keys and one with values. Keys without a value have null.")
             .Form(
                 "keys ARRAY<STRING>, values ARRAY<T> -> MAP<STRING, T>",
-                arguments => OfArrays(CollectionFunctions.Items(arguments[0]), CollectionFunctions.Items(arguments[1])));
+                arguments => ZipToMap(CollectionFunctions.AsList(arguments[0]), CollectionFunctions.AsList(arguments[1])));
         catalog.Define("MAP_KEYS", "The keys of a map.")
-            .Form("map MAP<K, V> -> ARRAY<K>", arguments => InOrder(arguments[0]).Select(entry => (object?)entry.Key).ToList());
+            .Form("map MAP<K, V> -> ARRAY<K>", arguments => InJavaOrder(arguments[0]).Select(entry => (object?)entry.Key).ToList());
         catalog.Define("MAP_VALUES", "The values of a map, in the order of MAP_KEYS.")
-            .Form("map MAP<K, V> -> ARRAY<V>", arguments => InOrder(arguments[0]).Select(entry => entry.Value).ToList());
+            .Form("map MAP<K, V> -> ARRAY<V>", arguments => InJavaOrder(arguments[0]).Select(entry => entry.Value).ToList());
         catalog.Define("MAP_UNION", "The entries of two maps; where both have a key, the value of the second.")
             .Form(
                 "map MAP<K, V>, others MAP<K, V> -> MAP<K, V>",
-                arguments => Union([.. arguments.OfType<Dictionary<object, object?>>()]),
+                arguments => MergeMaps([.. arguments.OfType<Dictionary<object, object?>>()]),
                 takesNull: true);
         catalog.Define("ENTRIES", "The entries of a map as structs with the key K and the value V, sorted by key if wanted.")
-            .Form("map MAP<STRING, V>, is_sorted BOOLEAN -> ARRAY<STRUCT<K STRING, V V>>", arguments => Entries(arguments[0], (bool)arguments[1]!));
+            .Form("map MAP<STRING, V>, is_sorted BOOLEAN -> ARRAY<STRUCT<K STRING, V V>>", arguments => GetEntries(arguments[0], (bool)arguments[1]!));
     }
 
-    public static Dictionary<object, object?> Map(object? value) => (Dictionary<object, object?>)value!;
+    public static Dictionary<object, object?> AsMap(object? value) => (Dictionary<object, object?>)value!;
 
     public static Dictionary<object, object?> Transform(Dictionary<object, object?> map, object? keyLambda, object? valueLambda)
     {
         var result = new Dictionary<object, object?>();
         foreach (var (oldKey, oldValue) in map)
         {
-            var newKey = CollectionFunctions.Collect(keyLambda, oldKey, oldValue) ?? throw new ArgumentException("TRANSFORM made a key that is null.");
-            if (!result.TryAdd(newKey, CollectionFunctions.Collect(valueLambda, oldKey, oldValue)))
+            var newKey = CollectionFunctions.InvokeAndReserve(keyLambda, oldKey, oldValue) ?? throw new ArgumentException("TRANSFORM made a key that is null.");
+            if (!result.TryAdd(newKey, CollectionFunctions.InvokeAndReserve(valueLambda, oldKey, oldValue)))
             {
                 throw new ArgumentException($"TRANSFORM made the key {newKey} twice.");
             }
@@ -40,9 +40,9 @@ internal static class MapFunctions
     }
 
     /// <summary>Orders the entries by the bucket that each key has in a Java HashMap of this size.</summary>
-    public static IEnumerable<KeyValuePair<object, object?>> InOrder(object? map)
+    public static IEnumerable<KeyValuePair<object, object?>> InJavaOrder(object? map)
     {
-        var entries = Map(map);
+        var entries = AsMap(map);
         // A HashMap doubles its table when it is more than three quarters full.
         var buckets = 1;
         while (buckets * 3 / 4 < entries.Count)
@@ -50,22 +50,22 @@ internal static class MapFunctions
             buckets *= 2;
         }
 
-        return entries.OrderBy(entry => GetBucket(HashOf(entry.Key)));
+        return entries.OrderBy(entry => GetBucket(GetJavaHashCode(entry.Key)));
 
         int GetBucket(int hash) => (hash ^ (hash >>> 16)) & (buckets - 1);
     }
 
-    private static int HashOf(object key) => key switch
+    private static int GetJavaHashCode(object key) => key switch
     {
         string text => text.Aggregate(0, (hash, character) => unchecked((hash * 31) + character)),
         long number => unchecked((int)(number ^ (number >>> 32))),
-        double number => HashOf(BitConverter.DoubleToInt64Bits(number)),
+        double number => GetJavaHashCode(BitConverter.DoubleToInt64Bits(number)),
         bool flag => flag ? 1231 : 1237,
         int number => number,
         _ => Values.HashOf(key),
     };
 
-    private static Dictionary<object, object?> OfArrays(List<object?> keys, List<object?> values)
+    private static Dictionary<object, object?> ZipToMap(List<object?> keys, List<object?> values)
     {
         var map = new Dictionary<object, object?>();
         for (var i = 0; i < keys.Count; i++)
@@ -76,7 +76,7 @@ internal static class MapFunctions
         return map;
     }
 
-    private static Dictionary<object, object?>? Union(IReadOnlyList<Dictionary<object, object?>> maps)
+    private static Dictionary<object, object?>? MergeMaps(IReadOnlyList<Dictionary<object, object?>> maps)
     {
         if (maps.Count == 0)
         {
@@ -92,9 +92,9 @@ internal static class MapFunctions
         return union;
     }
 
-    private static List<object?> Entries(object? map, bool isSorted)
+    private static List<object?> GetEntries(object? map, bool isSorted)
     {
-        var entries = isSorted ? Map(map).OrderBy(entry => (string)entry.Key, StringComparer.Ordinal) : InOrder(map);
+        var entries = isSorted ? AsMap(map).OrderBy(entry => (string)entry.Key, StringComparer.Ordinal) : InJavaOrder(map);
         return [.. entries.Select(entry => new[] { entry.Key, entry.Value })];
     }
 }

@@ -6,28 +6,28 @@ namespace Milena.Sql.Functions;
 /// <summary>Functions that mask the characters of a string.</summary>
 internal static class MaskFunctions
 {
-    private const string Rule =
+    private const string MaskingNote =
         " Upper case becomes X, lower case x, a digit n and all else -, unless other characters are given; null leaves characters of a "
             + "kind as they are.";
 
-    private static readonly object?[] Usual = ["X", "x", "n", "-"];
+    private static readonly object?[] DefaultMasks = ["X", "x", "n", "-"];
 
     public static void AddTo(FunctionCatalog catalog)
     {
-        catalog.Define("MASK", "Hides a text." + Rule)
-            .Form("text STRING -> STRING", arguments => Mask((string)arguments[0]!, 0, int.MaxValue, Usual))
+        catalog.Define("MASK", "Hides a text." + MaskingNote)
+            .Form("text STRING -> STRING", arguments => MaskRange((string)arguments[0]!, 0, int.MaxValue, DefaultMasks))
             .Form(
                 "text STRING, upper STRING, lower STRING, digit STRING, other STRING -> STRING",
-                arguments => arguments[0] is string text ? Mask(text, 0, int.MaxValue, arguments[1..]) : null,
+                arguments => arguments[0] is string text ? MaskRange(text, 0, int.MaxValue, arguments[1..]) : null,
                 takesNull: true);
-        Add(catalog, "MASK_LEFT", "Hides the first characters of a text.", (_, count) => (0, count));
-        Add(catalog, "MASK_RIGHT", "Hides the last characters of a text.", (length, count) => (length - count, length));
-        Add(catalog, "MASK_KEEP_LEFT", "Hides all but the first characters of a text.", (length, count) => (count, length));
-        Add(catalog, "MASK_KEEP_RIGHT", "Hides all but the last characters of a text.", (length, count) => (0, length - count));
+        DefinePartialMask(catalog, "MASK_LEFT", "Hides the first characters of a text.", (_, count) => (0, count));
+        DefinePartialMask(catalog, "MASK_RIGHT", "Hides the last characters of a text.", (length, count) => (length - count, length));
+        DefinePartialMask(catalog, "MASK_KEEP_LEFT", "Hides all but the first characters of a text.", (length, count) => (count, length));
+        DefinePartialMask(catalog, "MASK_KEEP_RIGHT", "Hides all but the last characters of a text.", (length, count) => (0, length - count));
     }
 
     /// <param name="getRange">Takes the length of the string and the count, and returns the range to mask.</param>
-    private static void Add(FunctionCatalog catalog, string name, string description, Func<int, int, (int From, int To)> getRange)
+    private static void DefinePartialMask(FunctionCatalog catalog, string name, string description, Func<int, int, (int From, int To)> getRange)
     {
         string? ApplyMask(object?[] arguments, object?[] masks)
         {
@@ -42,18 +42,18 @@ internal static class MaskFunctions
             }
 
             var (from, to) = getRange(text.Length, Math.Min(count, text.Length));
-            return Mask(text, from, to, masks);
+            return MaskRange(text, from, to, masks);
         }
 
-        catalog.Define(name, description + Rule)
-            .Form("text STRING, count INTEGER -> STRING", arguments => ApplyMask(arguments, Usual))
+        catalog.Define(name, description + MaskingNote)
+            .Form("text STRING, count INTEGER -> STRING", arguments => ApplyMask(arguments, DefaultMasks))
             .Form(
                 "text STRING, count INTEGER, upper STRING, lower STRING, digit STRING, other STRING -> STRING",
                 arguments => ApplyMask(arguments, arguments[2..]),
                 takesNull: true);
     }
 
-    private static string Mask(string text, int from, int to, object?[] masks)
+    private static string MaskRange(string text, int from, int to, object?[] masks)
     {
         if (masks.OfType<string>().FirstOrDefault(mask => mask.Length != 1) is { } invalidMask)
         {

@@ -23,13 +23,13 @@ internal static class NumberAggregates
         return new Aggregate(
             type,
             type,
-            Initial: Zero(type),
+            Initial: GetZero(type),
             Add: (state, row) => UpdateSum(state, row[0], 1),
             Remove: (state, row) => UpdateSum(state, row[0], -1),
             Finish: state => state,
-            Merge: (left, right) => Plus(left!, right!, 1, type));
+            Merge: (left, right) => AddSigned(left!, right!, 1, type));
 
-        object? UpdateSum(object? sum, object? value, int sign) => value is null ? sum : Plus(sum!, value, sign, type);
+        object? UpdateSum(object? sum, object? value, int sign) => value is null ? sum : AddSigned(sum!, value, sign, type);
     }
 
     public static Aggregate SumOfLists(ArrayType type)
@@ -37,11 +37,11 @@ internal static class NumberAggregates
         return new Aggregate(
             type.Item,
             type.Item,
-            Initial: Zero(type.Item),
+            Initial: GetZero(type.Item),
             Add: (state, row) => UpdateSum(state, row[0], 1),
             Remove: (state, row) => UpdateSum(state, row[0], -1),
             Finish: state => state,
-            Merge: (left, right) => Plus(left!, right!, 1, type.Item));
+            Merge: (left, right) => AddSigned(left!, right!, 1, type.Item));
 
         object? UpdateSum(object? sum, object? items, int sign)
         {
@@ -50,9 +50,9 @@ internal static class NumberAggregates
                 return sum;
             }
 
-            foreach (var item in CollectionFunctions.Items(items).OfType<object>())
+            foreach (var item in CollectionFunctions.AsList(items).OfType<object>())
             {
-                sum = Plus(sum!, item, sign, type.Item);
+                sum = AddSigned(sum!, item, sign, type.Item);
             }
 
             return sum;
@@ -67,11 +67,11 @@ internal static class NumberAggregates
         return new Aggregate(
             State: new StructType([("SUM", sumType), ("COUNT", SqlType.Bigint)]),
             Result: SqlType.Double,
-            Initial: new[] { Zero(sumType), 0L },
+            Initial: new[] { GetZero(sumType), 0L },
             Add: (state, row) => UpdateState(state, row[0], 1),
             Remove: (state, row) => UpdateState(state, row[0], -1),
             Finish: state => GetCount(state) == 0 ? 0.0 : Decimals.ToDouble(GetSum(state)) / GetCount(state),
-            Merge: (left, right) => new[] { Plus(GetSum(left), GetSum(right), 1, sumType), GetCount(left) + GetCount(right) });
+            Merge: (left, right) => new[] { AddSigned(GetSum(left), GetSum(right), 1, sumType), GetCount(left) + GetCount(right) });
 
         object? UpdateState(object? state, object? value, int sign)
         {
@@ -80,12 +80,12 @@ internal static class NumberAggregates
                 return state;
             }
 
-            return new[] { Plus(GetSum(state), convert(value)!, sign, sumType), GetCount(state) + sign };
+            return new[] { AddSigned(GetSum(state), convert(value)!, sign, sumType), GetCount(state) + sign };
         }
 
-        static object GetSum(object? state) => Field(state, 0);
+        static object GetSum(object? state) => GetField(state, 0);
 
-        static long GetCount(object? state) => (long)Field(state, 1);
+        static long GetCount(object? state) => (long)GetField(state, 1);
     }
 
     /// <summary>
@@ -154,22 +154,22 @@ internal static class NumberAggregates
         var updated = new object?[terms.Length + 1];
         for (var i = 0; i < terms.Length; i++)
         {
-            updated[i] = (double)Field(state, i) + (sign * terms[i]);
+            updated[i] = (double)GetField(state, i) + (sign * terms[i]);
         }
 
-        var count = (long)Field(state, terms.Length);
+        var count = (long)GetField(state, terms.Length);
         updated[^1] = count + sign;
         return updated;
     }
 
     private static double ComputeCorrelation(object? state)
     {
-        var xSum = (double)Field(state, 0);
-        var ySum = (double)Field(state, 1);
-        var xSquaredSum = (double)Field(state, 2);
-        var ySquaredSum = (double)Field(state, 3);
-        var xySum = (double)Field(state, 4);
-        var count = (long)Field(state, 5);
+        var xSum = (double)GetField(state, 0);
+        var ySum = (double)GetField(state, 1);
+        var xSquaredSum = (double)GetField(state, 2);
+        var ySquaredSum = (double)GetField(state, 3);
+        var xySum = (double)GetField(state, 4);
+        var count = (long)GetField(state, 5);
 
         // All three are scaled by the square of the count, which cancels out.
         var covariance = (count * xySum) - (xSum * ySum);
@@ -180,7 +180,7 @@ internal static class NumberAggregates
 
     /// <returns>M2 is the sum of squared deviations from the mean.</returns>
     private static (double Sum, long Count, double M2) ReadDeviationState(object? state) =>
-        ((double)Field(state, 0), (long)Field(state, 1), (double)Field(state, 2));
+        ((double)GetField(state, 0), (long)GetField(state, 1), (double)GetField(state, 2));
 
     private static object? AddToDeviation(object? state, object?[] row)
     {
@@ -229,9 +229,9 @@ internal static class NumberAggregates
         return new object[] { leftSum + rightSum, count, leftM2 + rightM2 + meanTerm };
     }
 
-    private static object Field(object? state, int index) => ((object?[])state!)[index]!;
+    private static object GetField(object? state, int index) => ((object?[])state!)[index]!;
 
-    private static object Zero(SqlType type) => type switch
+    private static object GetZero(SqlType type) => type switch
     {
         DecimalType decimalType => Decimals.Fit(0, decimalType),
         _ when type == SqlType.Double => 0.0,
@@ -239,15 +239,15 @@ internal static class NumberAggregates
         _ => (object)0,
     };
 
-    private static object Plus(object state, object value, int sign, SqlType type) => state switch
+    private static object AddSigned(object state, object value, int sign, SqlType type) => state switch
     {
         int sum => unchecked(sum + (sign * (int)value)),
         long sum => unchecked(sum + (sign * (long)value)),
         double sum => sum + (sign * (double)value),
-        _ => PlusDecimal(state, value, sign, (DecimalType)type),
+        _ => AddSignedDecimal(state, value, sign, (DecimalType)type),
     };
 
-    private static object PlusDecimal(object state, object value, int sign, DecimalType type)
+    private static object AddSignedDecimal(object state, object value, int sign, DecimalType type)
     {
         try
         {

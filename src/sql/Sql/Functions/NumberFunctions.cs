@@ -2,11 +2,11 @@ namespace Milena.Sql.Functions;
 
 internal static class NumberFunctions
 {
-    private const double KilometersOfRadius = 6371;
-    private const double MilesOfRadius = 3959;
-    private const long MaxSeries = 1_000_000;
+    private const double EarthRadiusKilometers = 6371;
+    private const double EarthRadiusMiles = 3959;
+    private const long MaxSeriesLength = 1_000_000;
 
-    private static readonly (string Name, string Description, Func<double, double> Call)[] OfDoubles =
+    private static readonly (string Name, string Description, Func<double, double> Call)[] UnaryDoubleFunctions =
     [
         ("ACOS", "The arc cosine, in radians.", Math.Acos),
         ("ASIN", "The arc sine, in radians.", Math.Asin),
@@ -18,7 +18,7 @@ internal static class NumberFunctions
         ("DEGREES", "An angle in radians as degrees.", value => value * 180 / Math.PI),
         ("EXP", "Euler's number raised to a power.", Math.Exp),
         ("LN", "The natural logarithm.", Math.Log),
-        ("RADIANS", "An angle in degrees as radians.", value => Radians(value)),
+        ("RADIANS", "An angle in degrees as radians.", value => ToRadians(value)),
         ("SIN", "The sine of an angle in radians.", Math.Sin),
         ("SINH", "The hyperbolic sine.", Math.Sinh),
         ("SQRT", "The square root.", Math.Sqrt),
@@ -28,7 +28,7 @@ internal static class NumberFunctions
 
     public static void AddTo(FunctionCatalog catalog)
     {
-        foreach (var (name, description, call) in OfDoubles)
+        foreach (var (name, description, call) in UnaryDoubleFunctions)
         {
             catalog.Define(name, description).Form("value DOUBLE -> DOUBLE", arguments => call((double)arguments[0]!));
         }
@@ -38,18 +38,18 @@ internal static class NumberFunctions
             .Form("value BIGINT -> BIGINT", arguments => RemoveSign(arguments[0]!))
             .Form("value DOUBLE -> DOUBLE", arguments => Math.Abs((double)arguments[0]!))
             .Form("value DECIMAL -> DECIMAL", arguments => Decimals.Compare(arguments[0]!, 0m) < 0 ? Decimals.Negate(arguments[0]!) : arguments[0]);
-        AddWhole(catalog, "CEIL", "The smallest whole number that is not below a number.", Math.Ceiling, Rounding.Ceiling);
-        AddWhole(catalog, "FLOOR", "The largest whole number that is not above a number.", Math.Floor, Rounding.Floor);
+        DefineRoundingToInteger(catalog, "CEIL", "The smallest whole number that is not below a number.", Math.Ceiling, Rounding.Ceiling);
+        DefineRoundingToInteger(catalog, "FLOOR", "The largest whole number that is not above a number.", Math.Floor, Rounding.Floor);
         catalog.Define("SIGN", "1 for a positive number, -1 for a negative one, 0 for zero.")
             .Form("value INTEGER -> INTEGER", arguments => Math.Sign((int)arguments[0]!))
             .Form("value BIGINT -> INTEGER", arguments => Math.Sign((long)arguments[0]!))
             .Form("value DOUBLE -> INTEGER", arguments => arguments[0] is double.NaN ? 0 : Math.Sign((double)arguments[0]!));
-        AddRounding(
+        DefineRoundingToPlaces(
             catalog,
             "ROUND",
             "Rounds to a number of decimal places, 0 unless given; a negative number rounds before the point. Halves are rounded up.",
             Rounding.HalfUp);
-        AddRounding(
+        DefineRoundingToPlaces(
             catalog,
             "TRUNC",
             "Cuts off all but a number of decimal places, 0 unless given; a negative number cuts before the point.",
@@ -68,35 +68,35 @@ internal static class NumberFunctions
         catalog.Define("GREATEST", "The largest of several values of one type; nulls are ignored.")
             .Form(
                 "first ORDERED, values ORDERED... -> ORDERED",
-                arguments => Best(arguments, 1),
+                arguments => FindExtreme(arguments, 1),
                 takesNull: true,
-                resultOf: types => OneType("GREATEST", types));
+                resultOf: types => CheckUnambiguousTypes("GREATEST", types));
         catalog.Define("LEAST", "The smallest of several values of one type; nulls are ignored.")
             .Form(
                 "first ORDERED, values ORDERED... -> ORDERED",
-                arguments => Best(arguments, -1),
+                arguments => FindExtreme(arguments, -1),
                 takesNull: true,
-                resultOf: types => OneType("LEAST", types));
+                resultOf: types => CheckUnambiguousTypes("LEAST", types));
         catalog.Define(
             "GENERATE_SERIES",
             "An array of the whole numbers from one to another, both included, with a step between them, 1 or -1 unless given.",
             category: "ARRAY")
             .Form(
                 "from INTEGER, to INTEGER -> ARRAY<INTEGER>",
-                arguments => Series((int)arguments[0]!, (int)arguments[1]!, null, number => (int)number))
-            .Form("from BIGINT, to BIGINT -> ARRAY<BIGINT>", arguments => Series((long)arguments[0]!, (long)arguments[1]!, null, number => number))
+                arguments => GenerateSeries((int)arguments[0]!, (int)arguments[1]!, null, number => (int)number))
+            .Form("from BIGINT, to BIGINT -> ARRAY<BIGINT>", arguments => GenerateSeries((long)arguments[0]!, (long)arguments[1]!, null, number => number))
             .Form(
                 "from INTEGER, to INTEGER, step INTEGER -> ARRAY<INTEGER>",
-                arguments => Series((int)arguments[0]!, (int)arguments[1]!, (int)arguments[2]!, number => (int)number))
+                arguments => GenerateSeries((int)arguments[0]!, (int)arguments[1]!, (int)arguments[2]!, number => (int)number))
             .Form(
                 "from BIGINT, to BIGINT, step INTEGER -> ARRAY<BIGINT>",
-                arguments => Series((long)arguments[0]!, (long)arguments[1]!, (int)arguments[2]!, number => number));
+                arguments => GenerateSeries((long)arguments[0]!, (long)arguments[1]!, (int)arguments[2]!, number => number));
         catalog.Define(
             "GEO_DISTANCE", "The distance of two points on earth, given as latitude and longitude in degrees, in kilometers (KM) or miles (MI).")
-            .Form("lat1 DOUBLE, lon1 DOUBLE, lat2 DOUBLE, lon2 DOUBLE -> DOUBLE", arguments => Distance(arguments, "KM"))
+            .Form("lat1 DOUBLE, lon1 DOUBLE, lat2 DOUBLE, lon2 DOUBLE -> DOUBLE", arguments => ComputeGeoDistance(arguments, "KM"))
             .Form(
                 "lat1 DOUBLE, lon1 DOUBLE, lat2 DOUBLE, lon2 DOUBLE, unit STRING -> DOUBLE",
-                arguments => Distance(arguments, (string?)arguments[4] ?? "KM"),
+                arguments => ComputeGeoDistance(arguments, (string?)arguments[4] ?? "KM"),
                 takesNull: true);
     }
 
@@ -119,14 +119,14 @@ internal static class NumberFunctions
         return whole * whole * whole == value ? whole : root;
     }
 
-    private static void AddWhole(FunctionCatalog catalog, string name, string description, Func<double, double> roundDouble, Rounding rounding) =>
+    private static void DefineRoundingToInteger(FunctionCatalog catalog, string name, string description, Func<double, double> roundDouble, Rounding rounding) =>
         catalog.Define(name, description)
             .Form("value INTEGER -> INTEGER", arguments => arguments[0])
             .Form("value BIGINT -> BIGINT", arguments => arguments[0])
             .Form("value DOUBLE -> DOUBLE", arguments => roundDouble((double)arguments[0]!))
-            .FormOfResult("value DECIMAL -> DECIMAL", (arguments, type) => Round(arguments[0]!, 0, rounding, type));
+            .FormOfResult("value DECIMAL -> DECIMAL", (arguments, type) => RoundDecimal(arguments[0]!, 0, rounding, type));
 
-    private static void AddRounding(FunctionCatalog catalog, string name, string description, Rounding rounding) =>
+    private static void DefineRoundingToPlaces(FunctionCatalog catalog, string name, string description, Rounding rounding) =>
         catalog.Define(name, description)
             .Form("value INTEGER -> BIGINT", arguments => (long)(int)arguments[0]!)
             .Form("value BIGINT -> BIGINT", arguments => arguments[0])
@@ -134,17 +134,17 @@ internal static class NumberFunctions
             .Form("value DOUBLE, places INTEGER -> DOUBLE", arguments => RoundDouble((double)arguments[0]!, (int)arguments[1]!, rounding))
             .FormOfResult(
                 "value DECIMAL -> DECIMAL",
-                (arguments, type) => Round(arguments[0]!, 0, rounding, type),
+                (arguments, type) => RoundDecimal(arguments[0]!, 0, rounding, type),
                 resultOf: types => GetIntegerPartType(types[0]))
             .FormOfResult(
                 "value DECIMAL, places INTEGER -> DECIMAL",
-                (arguments, type) => Round(arguments[0]!, (int)arguments[1]!, rounding, type));
+                (arguments, type) => RoundDecimal(arguments[0]!, (int)arguments[1]!, rounding, type));
 
     private static object? RoundToBigint(object value, Rounding rounding)
     {
         if (rounding == Rounding.HalfUp)
         {
-            value = RoundUp((double)value);
+            value = RoundHalfUp((double)value);
         }
 
         var truncate = Casts.Find(SqlType.Double, SqlType.Bigint)!;
@@ -157,7 +157,7 @@ internal static class NumberFunctions
         return new DecimalType(Math.Max(1, integerDigits), 0);
     }
 
-    private static object Round(object value, int places, Rounding rounding, SqlType type) =>
+    private static object RoundDecimal(object value, int places, Rounding rounding, SqlType type) =>
         Decimals.Fit(Decimals.Round(value, places, rounding), (DecimalType)type);
 
     /// <summary>Rounds the decimal representation, so that 1.005 is not treated as 1.00499.</summary>
@@ -173,14 +173,14 @@ internal static class NumberFunctions
     }
 
     /// <summary>Rounds half up. It does not add 0.5 first, because that would change large numbers.</summary>
-    private static double RoundUp(double value)
+    private static double RoundHalfUp(double value)
     {
         var floor = Math.Floor(value);
         return value - floor >= 0.5 ? floor + 1 : floor;
     }
 
     /// <param name="sign">1 for the largest value, -1 for the smallest.</param>
-    private static object? Best(object?[] values, int sign)
+    private static object? FindExtreme(object?[] values, int sign)
     {
         object? extreme = null;
         foreach (var value in values.OfType<object>())
@@ -199,7 +199,7 @@ internal static class NumberFunctions
     /// </summary>
     /// <returns>Always null, which selects the result type of the signature.</returns>
     /// <exception cref="SqlException">The types are ambiguous.</exception>
-    private static SqlType? OneType(string name, IReadOnlyList<SqlType?> types)
+    private static SqlType? CheckUnambiguousTypes(string name, IReadOnlyList<SqlType?> types)
     {
         var knownTypes = types.OfType<SqlType>().ToList();
         if (knownTypes.Contains(SqlType.Double) || knownTypes.DistinctBy(GetNumberKind).Count() == 1)
@@ -218,7 +218,7 @@ internal static class NumberFunctions
         };
     }
 
-    private static List<object?> Series(long from, long to, int? requestedStep, Func<long, object> convert)
+    private static List<object?> GenerateSeries(long from, long to, int? requestedStep, Func<long, object> convert)
     {
         var direction = to > from ? 1 : -1;
         var step = requestedStep ?? direction;
@@ -233,19 +233,19 @@ internal static class NumberFunctions
         }
 
         var count = (((Int128)to - from) / step) + 1;
-        Allocations.ReserveParts(count > MaxSeries ? 0 : (long)count);
-        if (count > MaxSeries)
+        Allocations.ReserveParts(count > MaxSeriesLength ? 0 : (long)count);
+        if (count > MaxSeriesLength)
         {
-            throw new ArgumentException($"GENERATE_SERIES makes at most {MaxSeries} numbers, and {count} are asked for.");
+            throw new ArgumentException($"GENERATE_SERIES makes at most {MaxSeriesLength} numbers, and {count} are asked for.");
         }
 
         return [.. Enumerable.Range(0, (int)count).Select(index => (object?)convert(from + ((long)index * step)))];
     }
 
     /// <summary>The order of the operations matters: it gives the exact digits that users expect.</summary>
-    private static double Radians(double degrees) => degrees / 180 * Math.PI;
+    private static double ToRadians(double degrees) => degrees / 180 * Math.PI;
 
-    private static object? Distance(object?[] arguments, string unit)
+    private static object? ComputeGeoDistance(object?[] arguments, string unit)
     {
         if (arguments[..4].Contains(null))
         {
@@ -265,13 +265,13 @@ internal static class NumberFunctions
 
         var radius = unit.Trim().ToUpperInvariant() switch
         {
-            "" or "KM" or "KILOMETER" or "KILOMETERS" or "KILOMETRE" or "KILOMETRES" => KilometersOfRadius,
-            "MI" or "MILE" or "MILES" => MilesOfRadius,
+            "" or "KM" or "KILOMETER" or "KILOMETERS" or "KILOMETRE" or "KILOMETRES" => EarthRadiusKilometers,
+            "MI" or "MILE" or "MILES" => EarthRadiusMiles,
             _ => throw new ArgumentException($"GEO_DISTANCE measures in KM or MI, and not in '{unit}'."),
         };
         static double Haversine(double angle) => Math.Pow(Math.Sin(angle / 2), 2);
-        var latitudeTerm = Haversine(Radians(lat2 - lat1));
-        var longitudeTerm = Haversine(Radians(lon2 - lon1)) * Math.Cos(Radians(lat1)) * Math.Cos(Radians(lat2));
+        var latitudeTerm = Haversine(ToRadians(lat2 - lat1));
+        var longitudeTerm = Haversine(ToRadians(lon2 - lon1)) * Math.Cos(ToRadians(lat1)) * Math.Cos(ToRadians(lat2));
         var centralAngle = 2 * Math.Asin(Math.Sqrt(latitudeTerm + longitudeTerm));
         return centralAngle * radius;
     }

@@ -8,26 +8,26 @@ internal static class PatternFunctions
     /// <summary>The length is limited because patterns may come from records.</summary>
     private const int MaxLength = 10_000;
 
-    private static readonly Cache<RegularExpression> Known = new(CompilePattern);
+    private static readonly Cache<RegularExpression> CompiledPatterns = new(CompilePattern);
 
     public static void AddTo(FunctionCatalog catalog)
     {
         catalog.Define("REGEXP_REPLACE", "Replaces all that matches a regular expression. $1 stands for the first group.")
             .Form(
                 "text STRING, pattern STRING, new STRING -> STRING",
-                arguments => Replace(Searched(arguments[0], arguments[1]), Of(arguments[1]), (string)arguments[2]!));
+                arguments => ReplaceMatches(ReserveForSearch(arguments[0], arguments[1]), GetPattern(arguments[1]), (string)arguments[2]!));
         catalog.Define("REGEXP_EXTRACT", "The first part of a text that matches a regular expression, or a group of it.")
-            .Form("pattern STRING, text STRING -> STRING", arguments => Extract(arguments, 0).FirstOrDefault())
+            .Form("pattern STRING, text STRING -> STRING", arguments => ExtractMatches(arguments, 0).FirstOrDefault())
             .Form(
                 "pattern STRING, text STRING, group INTEGER -> STRING",
-                arguments => HasGroup(arguments) ? Extract(arguments, (int)arguments[2]!).FirstOrDefault() : null);
+                arguments => HasGroup(arguments) ? ExtractMatches(arguments, (int)arguments[2]!).FirstOrDefault() : null);
         catalog.Define("REGEXP_EXTRACT_ALL", "All parts of a text that match a regular expression, or a group of each.")
-            .Form("pattern STRING, text STRING -> ARRAY<STRING>", arguments => Extract(arguments, 0).ToList())
+            .Form("pattern STRING, text STRING -> ARRAY<STRING>", arguments => ExtractMatches(arguments, 0).ToList())
             .Form(
                 "pattern STRING, text STRING, group INTEGER -> ARRAY<STRING>",
-                arguments => HasGroup(arguments) ? Extract(arguments, (int)arguments[2]!).ToList() : null);
+                arguments => HasGroup(arguments) ? ExtractMatches(arguments, (int)arguments[2]!).ToList() : null);
         catalog.Define("REGEXP_SPLIT_TO_ARRAY", "Splits a text wherever a regular expression matches.")
-            .Form("text STRING, pattern STRING -> ARRAY<STRING>", arguments => Split(Searched(arguments[0], arguments[1]), Of(arguments[1])));
+            .Form("text STRING, pattern STRING -> ARRAY<STRING>", arguments => SplitAtMatches(ReserveForSearch(arguments[0], arguments[1]), GetPattern(arguments[1])));
     }
 
     private static RegularExpression CompilePattern(string pattern)
@@ -41,11 +41,11 @@ internal static class PatternFunctions
         return new RegularExpression(pattern, RegexDialect.Java);
     }
 
-    private static RegularExpression Of(object? pattern) => Known.Get((string)pattern!);
+    private static RegularExpression GetPattern(object? pattern) => CompiledPatterns.Get((string)pattern!);
 
-    private static string Searched(object? text, object? pattern) => Allocations.Searched((string)text!, (string)pattern!);
+    private static string ReserveForSearch(object? text, object? pattern) => Allocations.ReserveRegexStack((string)text!, (string)pattern!);
 
-    private static string Replace(string text, RegularExpression pattern, string replacement)
+    private static string ReplaceMatches(string text, RegularExpression pattern, string replacement)
     {
         var insertedLength = 0L;
         var references = replacement.AsSpan().Count('$');
@@ -54,7 +54,7 @@ internal static class PatternFunctions
             // A group in a lookahead can be longer than its match.
             var longestGroup = references == 0 ? 0L : match.Groups.Values.Max(group => group.Length);
             CallGuard.ReserveText(insertedLength + replacement.Length + (references * longestGroup));
-            var part = pattern.Expand(replacement, Allocations.Counted(match));
+            var part = pattern.Expand(replacement, Allocations.ReserveMatch(match));
             insertedLength += part.Length;
             if (insertedLength > TextFunctions.MaxLength)
             {
@@ -68,23 +68,23 @@ internal static class PatternFunctions
     private static bool HasGroup(object?[] arguments)
     {
         var group = (int)arguments[2]!;
-        return group >= 0 && group <= Of(arguments[0]).Groups;
+        return group >= 0 && group <= GetPattern(arguments[0]).Groups;
     }
 
-    private static IEnumerable<object?> Extract(object?[] arguments, int group)
+    private static IEnumerable<object?> ExtractMatches(object?[] arguments, int group)
     {
-        var pattern = Of(arguments[0]);
-        var text = Searched(arguments[1], arguments[0]);
-        var matches = Allocations.Counted(pattern.Matches(text));
+        var pattern = GetPattern(arguments[0]);
+        var text = ReserveForSearch(arguments[1], arguments[0]);
+        var matches = Allocations.ReserveMatches(pattern.Matches(text));
         return matches.Select(match => match.Groups[group] is { Success: true } found ? (object?)found.Value : null);
     }
 
     /// <summary>Follows Java's rule for patterns that match the empty string: there are no empty parts at either end.</summary>
-    private static List<object?> Split(string text, RegularExpression pattern)
+    private static List<object?> SplitAtMatches(string text, RegularExpression pattern)
     {
         var parts = new List<object?>();
         var start = 0;
-        foreach (var match in Allocations.Counted(pattern.Matches(text)))
+        foreach (var match in Allocations.ReserveMatches(pattern.Matches(text)))
         {
             var isInsideText = match.Index > 0 && match.Index < text.Length;
             if (match.Length > 0 || isInsideText)

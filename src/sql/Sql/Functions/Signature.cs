@@ -45,8 +45,8 @@ internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlT
         }
 
         var isVariadic = parameters.EndsWith("...", StringComparison.Ordinal);
-        var named = Split(parameters.TrimEnd('.')).Select(NameAndType).ToList();
-        return new Signature([.. named.Select(entry => entry.Name)], [.. named.Select(entry => TypeOf(entry.Type))], TypeOf(result), isVariadic);
+        var named = SplitParameters(parameters.TrimEnd('.')).Select(SplitNameAndType).ToList();
+        return new Signature([.. named.Select(entry => entry.Name)], [.. named.Select(entry => ParseType(entry.Type))], ParseType(result), isVariadic);
     }
 
     /// <summary>Matches arguments with the parameters.</summary>
@@ -89,7 +89,7 @@ internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlT
     };
 
     /// <summary>As users read it: <c>SLICE(items ARRAY&lt;T&gt;, from INTEGER, to INTEGER)</c>.</summary>
-    public string TextOf(string function)
+    public string Format(string function)
     {
         var parameters = Parameters.Select(FormatParameter);
         var ellipsis = IsVariadic ? "..." : "";
@@ -169,7 +169,7 @@ internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlT
         var common = Casts.Common(previous, argument);
         if (common is null && name == "ORDERED")
         {
-            common = TimeOf(previous, argument) ?? TimeOf(argument, previous);
+            common = FindTemporalTypeForText(previous, argument) ?? FindTemporalTypeForText(argument, previous);
         }
 
         if (common is null)
@@ -181,13 +181,13 @@ internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlT
         return true;
     }
 
-    private static SqlType? TimeOf(SqlType time, SqlType text)
+    private static SqlType? FindTemporalTypeForText(SqlType time, SqlType text)
     {
         var isTemporal = time == SqlType.Date || time == SqlType.Time || time == SqlType.Timestamp;
         return isTemporal && text == SqlType.String ? time : null;
     }
 
-    private static IEnumerable<string> Split(string text)
+    private static IEnumerable<string> SplitParameters(string text)
     {
         if (text.Length == 0)
         {
@@ -216,21 +216,21 @@ internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlT
         }
     }
 
-    private static (string Name, string Type) NameAndType(string text)
+    private static (string Name, string Type) SplitNameAndType(string text)
     {
         var space = text.IndexOf(' ', StringComparison.Ordinal);
         var hasName = char.IsAsciiLetterLower(text[0]) && space > 0;
         return hasName ? (text[..space], text[(space + 1)..]) : ("", text);
     }
 
-    private static SqlType TypeOf(string text)
+    private static SqlType ParseType(string text)
     {
         var arrow = text.IndexOf("=>", StringComparison.Ordinal);
         if (arrow > 0)
         {
             var parameters = text[1..text.LastIndexOf(')', arrow)];
             var result = text[(arrow + 2)..].Trim();
-            return new LambdaType([.. Split(parameters).Select(TypeOf)], TypeOf(result));
+            return new LambdaType([.. SplitParameters(parameters).Select(ParseType)], ParseType(result));
         }
 
         return new TypeReader(text, Variables).Read();
@@ -239,6 +239,6 @@ internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlT
     private sealed class TypeReader(string text, IReadOnlyDictionary<string, SqlType> types) : Reader(text, types)
     {
         /// <remarks>DECIMAL alone is any decimal here.</remarks>
-        public SqlType Read() => Current.Is("DECIMAL") && !Peek().Is("(") ? Variables["DECIMAL"] : Type();
+        public SqlType Read() => Current.Is("DECIMAL") && !Peek().Is("(") ? Variables["DECIMAL"] : ReadType();
     }
 }

@@ -17,14 +17,14 @@ internal static class TextFunctions
 
     public static void AddTo(FunctionCatalog catalog)
     {
-        catalog.Define("UCASE", "The text in upper case.").Form("text STRING -> STRING", arguments => LetterCase.Upper(Text(arguments[0])));
-        catalog.Define("LCASE", "The text in lower case.").Form("text STRING -> STRING", arguments => LetterCase.Lower(Text(arguments[0])));
-        catalog.Define("TRIM", "The text without spaces at its ends.").Form("text STRING -> STRING", arguments => Trim(Text(arguments[0])));
+        catalog.Define("UCASE", "The text in upper case.").Form("text STRING -> STRING", arguments => LetterCase.ToUpper(AsText(arguments[0])));
+        catalog.Define("LCASE", "The text in lower case.").Form("text STRING -> STRING", arguments => LetterCase.ToLower(AsText(arguments[0])));
+        catalog.Define("TRIM", "The text without spaces at its ends.").Form("text STRING -> STRING", arguments => Trim(AsText(arguments[0])));
         catalog.Define("LEN", "The number of characters of a text, or of bytes.")
-            .Form("text STRING -> INTEGER", arguments => Text(arguments[0]).Length)
+            .Form("text STRING -> INTEGER", arguments => AsText(arguments[0]).Length)
             .Form("bytes BYTES -> INTEGER", arguments => ((byte[])arguments[0]!).Length);
         catalog.Define("INITCAP", "The text with the first letter of each word in upper case and all others in lower case.")
-            .Form("text STRING -> STRING", arguments => Capitals(Text(arguments[0])));
+            .Form("text STRING -> STRING", arguments => CapitalizeWords(AsText(arguments[0])));
         catalog.Define("CONCAT", "Joins texts or bytes; nulls are left out.")
             .Form("texts STRING... -> STRING", arguments => string.Concat(arguments), takesNull: true)
             .Form("bytes BYTES... -> BYTES", arguments => arguments.OfType<byte[]>().SelectMany(bytes => bytes).ToArray(), takesNull: true);
@@ -38,51 +38,51 @@ internal static class TextFunctions
                 ConcatBytesWithSeparator,
                 takesNull: true);
         catalog.Define("REPLACE", "Replaces one text by another wherever it occurs.")
-            .Form("text STRING, old STRING, new STRING -> STRING", arguments => Replace(Text(arguments[0]), Text(arguments[1]), Text(arguments[2])));
+            .Form("text STRING, old STRING, new STRING -> STRING", arguments => ReplaceAll(AsText(arguments[0]), AsText(arguments[1]), AsText(arguments[2])));
         catalog.Define(
             "SUBSTRING",
             "The part of a text or of bytes from a position on, counted from 1, or from the end where it is negative, with a length if given.")
             .Form(
                 "text STRING, position INTEGER -> STRING",
-                arguments => SliceText(Text(arguments[0]), (int)arguments[1]!, int.MaxValue))
+                arguments => SliceText(AsText(arguments[0]), (int)arguments[1]!, int.MaxValue))
             .Form(
                 "text STRING, position INTEGER, length INTEGER -> STRING",
-                arguments => SliceText(Text(arguments[0]), (int)arguments[1]!, (int)arguments[2]!))
+                arguments => SliceText(AsText(arguments[0]), (int)arguments[1]!, (int)arguments[2]!))
             .Form(
                 "bytes BYTES, position INTEGER -> BYTES",
                 arguments => SliceBytes((byte[])arguments[0]!, (int)arguments[1]!, int.MaxValue))
             .Form(
                 "bytes BYTES, position INTEGER, length INTEGER -> BYTES",
                 arguments => SliceBytes((byte[])arguments[0]!, (int)arguments[1]!, (int)arguments[2]!));
-        AddPadding(catalog, "LPAD", "Brings a text or bytes to a length, by padding in front or by cutting at the end.", isLeft: true);
-        AddPadding(catalog, "RPAD", "Brings a text or bytes to a length, by padding or cutting at the end.", isLeft: false);
+        DefinePadding(catalog, "LPAD", "Brings a text or bytes to a length, by padding in front or by cutting at the end.", isLeft: true);
+        DefinePadding(catalog, "RPAD", "Brings a text or bytes to a length, by padding or cutting at the end.", isLeft: false);
         catalog.Define(
             "INSTR",
             "The position of a text in another, counted from 1, or 0. The search starts at a position, from the end where that is negative, "
                 + "and finds the given occurrence.")
-            .Form("text STRING, part STRING -> INTEGER", arguments => Find(arguments, 1, 1), takesNull: true)
-            .Form("text STRING, part STRING, position INTEGER -> INTEGER", arguments => Find(arguments, (int?)arguments[2], 1), takesNull: true)
+            .Form("text STRING, part STRING -> INTEGER", arguments => FindOccurrence(arguments, 1, 1), takesNull: true)
+            .Form("text STRING, part STRING, position INTEGER -> INTEGER", arguments => FindOccurrence(arguments, (int?)arguments[2], 1), takesNull: true)
             .Form(
                 "text STRING, part STRING, position INTEGER, occurrence INTEGER -> INTEGER",
-                arguments => Find(arguments, (int?)arguments[2], (int?)arguments[3]),
+                arguments => FindOccurrence(arguments, (int?)arguments[2], (int?)arguments[3]),
                 takesNull: true);
         catalog.Define("CHR", "The character of a number in Unicode, or of an escape such as \\u0041.")
             .Form("code INTEGER -> STRING", arguments => FromCodePoint((int)arguments[0]!))
-            .Form("escape STRING -> STRING", arguments => Unescape(Text(arguments[0])));
+            .Form("escape STRING -> STRING", arguments => Unescape(AsText(arguments[0])));
         catalog.Define("MD5", "The MD5 hash of a text, in hexadecimal digits.")
-            .Form("text STRING -> STRING", arguments => Convert.ToHexStringLower(MD5.HashData(Encoding.UTF8.GetBytes(Text(arguments[0])))));
+            .Form("text STRING -> STRING", arguments => Convert.ToHexStringLower(MD5.HashData(Encoding.UTF8.GetBytes(AsText(arguments[0])))));
         catalog.Define("UUID", "A new random UUID, or that of 16 bytes.")
             .Form(" -> STRING", _ => Guid.NewGuid().ToString())
             .Form(
                 "bytes BYTES -> STRING",
                 arguments => arguments[0] is byte[] { Length: 16 } bytes ? new Guid(bytes, bigEndian: true).ToString() : null);
         catalog.Define("SPLIT", "Splits a text or bytes at a delimiter; an empty one splits at each character.")
-            .Form("text STRING, delimiter STRING -> ARRAY<STRING>", arguments => Split(Text(arguments[0]), Text(arguments[1])))
+            .Form("text STRING, delimiter STRING -> ARRAY<STRING>", arguments => SplitText(AsText(arguments[0]), AsText(arguments[1])))
             .Form("bytes BYTES, delimiter BYTES -> ARRAY<BYTES>", arguments => BytesFunctions.Split((byte[])arguments[0]!, (byte[])arguments[1]!));
         catalog.Define("SPLIT_TO_MAP", "Splits a text into entries, and each entry into a key and a value.")
             .Form(
                 "text STRING, entries STRING, pairs STRING -> MAP<STRING, STRING>",
-                arguments => SplitToMap(Text(arguments[0]), Text(arguments[1]), Text(arguments[2])));
+                arguments => SplitToMap(AsText(arguments[0]), AsText(arguments[1]), AsText(arguments[2])));
         catalog.Define("ELT", "The text at a position of the list, counted from 1; null outside of it.")
             .Form("position INTEGER, texts STRING... -> STRING", GetTextAtPosition, takesNull: true);
         catalog.Define("FIELD", "The position of a text in the list behind it, counted from 1, or 0.")
@@ -95,7 +95,7 @@ internal static class TextFunctions
             .Form("value T, other T -> T", arguments => Values.AreEqual(arguments[0], arguments[1]) ? null : arguments[0], takesNull: true);
     }
 
-    public static string Text(object? value) => (string)value!;
+    public static string AsText(object? value) => (string)value!;
 
     public static string Join(string separator, string[] parts)
     {
@@ -121,10 +121,10 @@ internal static class TextFunctions
         return text[start..end];
     }
 
-    private static void AddPadding(FunctionCatalog catalog, string name, string description, bool isLeft) => catalog.Define(name, description)
+    private static void DefinePadding(FunctionCatalog catalog, string name, string description, bool isLeft) => catalog.Define(name, description)
         .Form(
             "text STRING, length INTEGER, padding STRING -> STRING",
-            arguments => PadText(Text(arguments[0]), (int)arguments[1]!, Text(arguments[2]), isLeft))
+            arguments => PadText(AsText(arguments[0]), (int)arguments[1]!, AsText(arguments[2]), isLeft))
         .Form(
             "bytes BYTES, length INTEGER, padding BYTES -> BYTES",
             arguments => Pad((byte[])arguments[0]!, (int)arguments[1]!, (byte[])arguments[2]!, isLeft));
@@ -162,7 +162,7 @@ internal static class TextFunctions
         return Math.Max(0, Array.IndexOf(arguments, arguments[0], 1));
     }
 
-    private static string Capitals(string text)
+    private static string CapitalizeWords(string text)
     {
         var result = new StringBuilder(text.Length);
         foreach (var character in text.TrimStart())
@@ -175,7 +175,7 @@ internal static class TextFunctions
     }
 
     /// <summary>An empty search string matches before each character and at the end.</summary>
-    private static string Replace(string text, string search, string replacement)
+    private static string ReplaceAll(string text, string search, string replacement)
     {
         var estimatedMatches = search.Length == 0 ? text.Length : text.AsSpan().Count(search) + 1L;
         var maxMatches = (long)text.Length / Math.Max(1, search.Length);
@@ -200,12 +200,12 @@ internal static class TextFunctions
         return result.ToString();
     }
 
-    private static string SliceText(string text, int position, int length) => text[Range(text.Length, position, length)];
+    private static string SliceText(string text, int position, int length) => text[GetSliceRange(text.Length, position, length)];
 
     private static byte[] SliceBytes(byte[] bytes, int position, int length) =>
-        bytes[Range(bytes.Length, position, length)];
+        bytes[GetSliceRange(bytes.Length, position, length)];
 
-    private static Range Range(int size, int position, int length)
+    private static Range GetSliceRange(int size, int position, int length)
     {
         var start = position < 0 ? Math.Max(0, size + position) : Math.Clamp(position - 1, 0, size);
         return start..(start + Math.Clamp(length, 0, size - start));
@@ -247,7 +247,7 @@ internal static class TextFunctions
         return padded;
     }
 
-    private static object Find(object?[] arguments, int? position, int? occurrence)
+    private static object FindOccurrence(object?[] arguments, int? position, int? occurrence)
     {
         if (arguments[0] is not string text || arguments[1] is not string part)
         {
@@ -306,14 +306,14 @@ internal static class TextFunctions
         return result.ToString();
     }
 
-    private static List<object?> Split(string text, string delimiter)
+    private static List<object?> SplitText(string text, string delimiter)
     {
         if (delimiter.Length == 0 && text.Length > 0)
         {
-            return [.. Allocations.Characters(text)];
+            return [.. Allocations.ReserveAndSplitCharacters(text)];
         }
 
-        return [.. Allocations.Split(text, delimiter)];
+        return [.. Allocations.ReserveAndSplit(text, delimiter)];
     }
 
     private static Dictionary<object, object?>? SplitToMap(string text, string entryDelimiter, string pairDelimiter)
@@ -324,7 +324,7 @@ internal static class TextFunctions
         }
 
         var map = new Dictionary<object, object?>();
-        foreach (var entry in Allocations.Split(text, entryDelimiter))
+        foreach (var entry in Allocations.ReserveAndSplit(text, entryDelimiter))
         {
             if (entry.Split(pairDelimiter, 3) is [var key, var value, ..])
             {

@@ -5,43 +5,43 @@ namespace Milena.Sql.Functions;
 /// <summary>Functions of dates and times.</summary>
 internal static class TimeFunctions
 {
-    private const string Patterns = " The pattern is one of Java's DateTimeFormatter, such as yyyy-MM-dd HH:mm:ss.";
-    private const string Zones = " The time zone is UTC, unless one such as Europe/Berlin or +02:00 is given.";
-    private const string Units = " Units are MILLISECONDS, SECONDS, MINUTES, HOURS and DAYS.";
-    private const string Old = " An older function, for numbers in place of dates and times.";
+    private const string PatternNote = " The pattern is one of Java's DateTimeFormatter, such as yyyy-MM-dd HH:mm:ss.";
+    private const string TimeZoneNote = " The time zone is UTC, unless one such as Europe/Berlin or +02:00 is given.";
+    private const string UnitsNote = " Units are MILLISECONDS, SECONDS, MINUTES, HOURS and DAYS.";
+    private const string LegacyNote = " An older function, for numbers in place of dates and times.";
     private const int MsPerDay = 86_400_000;
 
-    private static readonly Cache<DatePattern> Known = new(pattern => new DatePattern(pattern, DateDialect.DateTimeFormatter));
-    private static readonly Cache<TimeZoneInfo> KnownZones = new(TimeZones.Find);
+    private static readonly Cache<DatePattern> PatternCache = new(pattern => new DatePattern(pattern, DateDialect.DateTimeFormatter));
+    private static readonly Cache<TimeZoneInfo> TimeZoneCache = new(TimeZones.Find);
 
     public static void AddTo(FunctionCatalog catalog)
     {
-        catalog.Define("FORMAT_DATE", "A DATE as a text." + Patterns).Form("date DATE, pattern STRING -> STRING", arguments => FormatDate(arguments));
-        catalog.Define("DATETOSTRING", "The days since 1970-01-01 as a text." + Patterns + Old)
+        catalog.Define("FORMAT_DATE", "A DATE as a text." + PatternNote).Form("date DATE, pattern STRING -> STRING", arguments => FormatDate(arguments));
+        catalog.Define("DATETOSTRING", "The days since 1970-01-01 as a text." + PatternNote + LegacyNote)
             .Form("days INTEGER, pattern STRING -> STRING", arguments => FormatDate(arguments));
-        catalog.Define("FORMAT_TIME", "A TIME as a text." + Patterns)
-            .Form("time TIME, pattern STRING -> STRING", arguments => Of(arguments[1]).Format((int)arguments[0]!, TimeZoneInfo.Utc, TimeFields.Time));
-        AddFormat(catalog, "FORMAT_TIMESTAMP", "A TIMESTAMP as a text." + Patterns + Zones, "time TIMESTAMP");
-        AddFormat(catalog, "TIMESTAMPTOSTRING", "The milliseconds since 1970-01-01 as a text." + Patterns + Zones + Old, "ms BIGINT");
-        catalog.Define("PARSE_DATE", "The DATE that a text holds." + Patterns)
+        catalog.Define("FORMAT_TIME", "A TIME as a text." + PatternNote)
+            .Form("time TIME, pattern STRING -> STRING", arguments => GetPattern(arguments[1]).Format((int)arguments[0]!, TimeZoneInfo.Utc, TimeFields.Time));
+        DefineTimestampFormatter(catalog, "FORMAT_TIMESTAMP", "A TIMESTAMP as a text." + PatternNote + TimeZoneNote, "time TIMESTAMP");
+        DefineTimestampFormatter(catalog, "TIMESTAMPTOSTRING", "The milliseconds since 1970-01-01 as a text." + PatternNote + TimeZoneNote + LegacyNote, "ms BIGINT");
+        catalog.Define("PARSE_DATE", "The DATE that a text holds." + PatternNote)
             .Form("text STRING, pattern STRING -> DATE", arguments => ParseDate(arguments));
-        catalog.Define("STRINGTODATE", "The date that a text holds, as days since 1970-01-01." + Patterns + Old)
-            .Form("text STRING, pattern STRING -> INTEGER", arguments => Of(arguments[1]).ReadDate((string)arguments[0]!));
-        catalog.Define("PARSE_TIME", "The TIME that a text holds." + Patterns)
-            .Form("text STRING, pattern STRING -> TIME", arguments => Of(arguments[1]).ReadTime((string)arguments[0]!));
-        AddParse(catalog, "PARSE_TIMESTAMP", "The TIMESTAMP that a text holds." + Patterns + Zones, "TIMESTAMP");
-        AddParse(catalog, "STRINGTOTIMESTAMP", "The time that a text holds, as milliseconds since 1970-01-01." + Patterns + Zones + Old, "BIGINT");
+        catalog.Define("STRINGTODATE", "The date that a text holds, as days since 1970-01-01." + PatternNote + LegacyNote)
+            .Form("text STRING, pattern STRING -> INTEGER", arguments => GetPattern(arguments[1]).ReadDate((string)arguments[0]!));
+        catalog.Define("PARSE_TIME", "The TIME that a text holds." + PatternNote)
+            .Form("text STRING, pattern STRING -> TIME", arguments => GetPattern(arguments[1]).ReadTime((string)arguments[0]!));
+        DefineTimestampParser(catalog, "PARSE_TIMESTAMP", "The TIMESTAMP that a text holds." + PatternNote + TimeZoneNote, "TIMESTAMP");
+        DefineTimestampParser(catalog, "STRINGTOTIMESTAMP", "The time that a text holds, as milliseconds since 1970-01-01." + PatternNote + TimeZoneNote + LegacyNote, "BIGINT");
         catalog.Define("CONVERT_TZ", "A TIMESTAMP that shows the time of one time zone, as that of another.")
             .Form(
                 "time TIMESTAMP, from STRING, to STRING -> TIMESTAMP",
-                arguments => (long)arguments[0]! + OffsetMs(arguments[2], arguments[0]) - OffsetMs(arguments[1], arguments[0]));
+                arguments => (long)arguments[0]! + GetUtcOffsetMs(arguments[2], arguments[0]) - GetUtcOffsetMs(arguments[1], arguments[0]));
         DefineArithmetic(catalog, "ADD", "Adds a duration to", sign: 1);
         DefineArithmetic(catalog, "SUB", "Takes a duration from", sign: -1);
         catalog.Define("FROM_DAYS", "The DATE so many days after 1970-01-01.").Form("days INTEGER -> DATE", arguments => arguments[0]);
         catalog.Define("FROM_UNIXTIME", "The TIMESTAMP so many milliseconds after 1970-01-01.")
             .Form("ms BIGINT -> TIMESTAMP", arguments => arguments[0]);
         catalog.Define("UNIX_DATE", "The days since 1970-01-01, of today or of a DATE.")
-            .Form(" -> INTEGER", _ => Values.DaysOf(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()))
+            .Form(" -> INTEGER", _ => Values.MsToDays(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()))
             .Form("date DATE -> INTEGER", arguments => arguments[0]);
         catalog.Define("UNIX_TIMESTAMP", "The milliseconds since 1970-01-01, of now or of a TIMESTAMP.")
             .Form(" -> BIGINT", _ => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())
@@ -50,53 +50,53 @@ internal static class TimeFunctions
 
     private static void DefineArithmetic(FunctionCatalog catalog, string suffix, string verb, int sign)
     {
-        catalog.Define("TIMESTAMP" + suffix, $"{verb} a TIMESTAMP." + Units)
+        catalog.Define("TIMESTAMP" + suffix, $"{verb} a TIMESTAMP." + UnitsNote)
             .Form(
                 "unit STRING, count INTEGER, time TIMESTAMP -> TIMESTAMP",
-                arguments => checked((long)arguments[2]! + (sign * Duration(arguments))));
+                arguments => checked((long)arguments[2]! + (sign * GetDurationMs(arguments))));
         // Any remainder of less than a day is dropped.
-        catalog.Define("DATE" + suffix, $"{verb} a DATE." + Units)
+        catalog.Define("DATE" + suffix, $"{verb} a DATE." + UnitsNote)
             .Form(
                 "unit STRING, count INTEGER, date DATE -> DATE",
-                arguments => checked((int)((Values.MsOf((int)arguments[2]!) + (sign * Duration(arguments))) / MsPerDay)));
-        catalog.Define("TIME" + suffix, $"{verb} a TIME, around midnight if need be." + Units)
+                arguments => checked((int)((Values.DaysToMs((int)arguments[2]!) + (sign * GetDurationMs(arguments))) / MsPerDay)));
+        catalog.Define("TIME" + suffix, $"{verb} a TIME, around midnight if need be." + UnitsNote)
             .Form(
                 "unit STRING, count INTEGER, time TIME -> TIME",
-                arguments => Values.TimeOfDay((int)arguments[2]! + (sign * Duration(arguments))));
+                arguments => Values.TimeOfDay((int)arguments[2]! + (sign * GetDurationMs(arguments))));
     }
 
-    private static DatePattern Of(object? pattern) => Known.Get((string)pattern!);
+    private static DatePattern GetPattern(object? pattern) => PatternCache.Get((string)pattern!);
 
     private static string FormatDate(object?[] arguments) =>
-        Of(arguments[1]).Format(Values.MsOf((int)arguments[0]!), TimeZoneInfo.Utc, TimeFields.Date);
+        GetPattern(arguments[1]).Format(Values.DaysToMs((int)arguments[0]!), TimeZoneInfo.Utc, TimeFields.Date);
 
     private static object ParseDate(object?[] arguments)
     {
-        var ms = Of(arguments[1]).Read((string)arguments[0]!, TimeZones.Gmt, isLenient: true);
+        var ms = GetPattern(arguments[1]).Read((string)arguments[0]!, TimeZones.Gmt, isLenient: true);
         if (ms % MsPerDay != 0)
         {
             throw new FormatException($"'{arguments[0]}' has a time of day, and a DATE has none.");
         }
 
-        return Values.DaysOf(ms);
+        return Values.MsToDays(ms);
     }
 
-    private static void AddFormat(FunctionCatalog catalog, string name, string description, string parameter) => catalog.Define(name, description)
-        .Form($"{parameter}, pattern STRING -> STRING", arguments => Of(arguments[1]).Format((long)arguments[0]!, TimeZones.Gmt))
+    private static void DefineTimestampFormatter(FunctionCatalog catalog, string name, string description, string parameter) => catalog.Define(name, description)
+        .Form($"{parameter}, pattern STRING -> STRING", arguments => GetPattern(arguments[1]).Format((long)arguments[0]!, TimeZones.Gmt))
         .Form(
             $"{parameter}, pattern STRING, zone STRING -> STRING",
-            arguments => Of(arguments[1]).Format((long)arguments[0]!, KnownZones.Get((string)arguments[2]!)));
+            arguments => GetPattern(arguments[1]).Format((long)arguments[0]!, TimeZoneCache.Get((string)arguments[2]!)));
 
-    private static void AddParse(FunctionCatalog catalog, string name, string description, string type) => catalog.Define(name, description)
-        .Form($"text STRING, pattern STRING -> {type}", arguments => Of(arguments[1]).Read((string)arguments[0]!, TimeZoneInfo.Utc))
+    private static void DefineTimestampParser(FunctionCatalog catalog, string name, string description, string type) => catalog.Define(name, description)
+        .Form($"text STRING, pattern STRING -> {type}", arguments => GetPattern(arguments[1]).Read((string)arguments[0]!, TimeZoneInfo.Utc))
         .Form(
             $"text STRING, pattern STRING, zone STRING -> {type}",
-            arguments => Of(arguments[1]).Read((string)arguments[0]!, KnownZones.Get((string)arguments[2]!)));
+            arguments => GetPattern(arguments[1]).Read((string)arguments[0]!, TimeZoneCache.Get((string)arguments[2]!)));
 
-    private static long OffsetMs(object? zone, object? time) =>
-        (long)KnownZones.Get((string)zone!).GetUtcOffset(Values.TimeOf((long)time!)).TotalMilliseconds;
+    private static long GetUtcOffsetMs(object? zone, object? time) =>
+        (long)TimeZoneCache.Get((string)zone!).GetUtcOffset(Values.FromEpochMs((long)time!)).TotalMilliseconds;
 
-    private static long Duration(object?[] arguments)
+    private static long GetDurationMs(object?[] arguments)
     {
         var unit = (string)arguments[0]!;
         var count = (int)arguments[1]!;

@@ -10,31 +10,31 @@ internal static partial class UrlFunctions
     public static void AddTo(FunctionCatalog catalog)
     {
         catalog.Define("URL_ENCODE_PARAM", "A text as it can stand in the parameters of a URL.")
-            .Form("text STRING -> STRING", arguments => Encode((string)arguments[0]!));
+            .Form("text STRING -> STRING", arguments => PercentEncode((string)arguments[0]!));
         catalog.Define("URL_DECODE_PARAM", "The text that a parameter of a URL stands for.")
-            .Form("text STRING -> STRING", arguments => Decode(((string)arguments[0]!).Replace('+', ' ')));
-        Add(catalog, "URL_EXTRACT_PROTOCOL", "The protocol of a URL, such as https.", ExtractScheme);
-        Add(catalog, "URL_EXTRACT_HOST", "The host of a URL.", ExtractHost);
-        Add(catalog, "URL_EXTRACT_PATH", "The path of a URL, with what is escaped in it decoded.", ExtractPath);
-        Add(catalog, "URL_EXTRACT_QUERY", "The query of a URL, with what is escaped in it decoded.", Query);
-        Add(
+            .Form("text STRING -> STRING", arguments => PercentDecode(((string)arguments[0]!).Replace('+', ' ')));
+        DefineExtractor(catalog, "URL_EXTRACT_PROTOCOL", "The protocol of a URL, such as https.", ExtractScheme);
+        DefineExtractor(catalog, "URL_EXTRACT_HOST", "The host of a URL.", ExtractHost);
+        DefineExtractor(catalog, "URL_EXTRACT_PATH", "The path of a URL, with what is escaped in it decoded.", ExtractPath);
+        DefineExtractor(catalog, "URL_EXTRACT_QUERY", "The query of a URL, with what is escaped in it decoded.", ExtractQuery);
+        DefineExtractor(
             catalog,
             "URL_EXTRACT_FRAGMENT",
             "The fragment of a URL, behind #, with what is escaped in it decoded.",
             ExtractFragment);
         catalog.Define("URL_EXTRACT_PORT", "The port that a URL names; null where it names none.")
-            .Form("url STRING -> INTEGER", arguments => ExtractPort(Parse(arguments[0])));
+            .Form("url STRING -> INTEGER", arguments => ExtractPort(ParseUrl(arguments[0])));
         catalog.Define("URL_EXTRACT_PARAMETER", "The value of a parameter in the query of a URL; an empty text where it has none.")
-            .Form("url STRING, parameter STRING -> STRING", arguments => Parameter(Query(Parse(arguments[0])), (string)arguments[1]!));
+            .Form("url STRING, parameter STRING -> STRING", arguments => FindParameter(ExtractQuery(ParseUrl(arguments[0])), (string)arguments[1]!));
     }
 
-    private static void Add(FunctionCatalog catalog, string name, string description, Func<Match, string?> extract) =>
-        catalog.Define(name, description).Form("url STRING -> STRING", arguments => extract(Parse(arguments[0])));
+    private static void DefineExtractor(FunctionCatalog catalog, string name, string description, Func<Match, string?> extract) =>
+        catalog.Define(name, description).Form("url STRING -> STRING", arguments => extract(ParseUrl(arguments[0])));
 
     /// <exception cref="FormatException">The string is not a valid URL.</exception>
-    private static Match Parse(object? text)
+    private static Match ParseUrl(object? text)
     {
-        if (Url().Match((string)text!) is not { Success: true } url || !HasOrder(url))
+        if (Url().Match((string)text!) is not { Success: true } url || !HasValidDelimiters(url))
         {
             throw new FormatException($"'{text}' is not a URL.");
         }
@@ -43,7 +43,7 @@ internal static partial class UrlFunctions
     }
 
     /// <summary>Checks what the regex does not: the first colon must end the scheme, and brackets may only enclose an IPv6 address.</summary>
-    private static bool HasOrder(Match url)
+    private static bool HasValidDelimiters(Match url)
     {
         if (!url.Groups["scheme"].Success)
         {
@@ -81,21 +81,21 @@ internal static partial class UrlFunctions
         return port.Length > 0 ? int.Parse(port.Value, CultureInfo.InvariantCulture) : null;
     }
 
-    private static string? ExtractPath(Match url) => IsOpaque(url) ? null : Decode(url.Groups["path"].Value);
+    private static string? ExtractPath(Match url) => IsOpaque(url) ? null : PercentDecode(url.Groups["path"].Value);
 
-    private static string? Query(Match url)
+    private static string? ExtractQuery(Match url)
     {
         var query = url.Groups["query"];
-        return !IsOpaque(url) && query.Success ? Decode(query.Value) : null;
+        return !IsOpaque(url) && query.Success ? PercentDecode(query.Value) : null;
     }
 
     private static string? ExtractFragment(Match url)
     {
         var fragment = url.Groups["fragment"];
-        return fragment.Success ? Decode(fragment.Value) : null;
+        return fragment.Success ? PercentDecode(fragment.Value) : null;
     }
 
-    private static string? Parameter(string? query, string name)
+    private static string? FindParameter(string? query, string name)
     {
         if (query is null)
         {
@@ -114,7 +114,7 @@ internal static partial class UrlFunctions
         return null;
     }
 
-    private static string Encode(string text)
+    private static string PercentEncode(string text)
     {
         var result = new StringBuilder();
         foreach (var value in Encoding.UTF8.GetBytes(text))
@@ -137,7 +137,7 @@ internal static partial class UrlFunctions
         return result.ToString();
     }
 
-    private static string Decode(string text)
+    private static string PercentDecode(string text)
     {
         if (!text.Contains('%', StringComparison.Ordinal))
         {

@@ -3,10 +3,10 @@ namespace Milena.Sql.Functions;
 /// <summary>Aggregate functions that choose values.</summary>
 internal static class ValueAggregates
 {
-    private static long _lastNumber;
+    private static long _lastSequenceNumber;
 
     /// <param name="sign">1 for the largest, -1 for the smallest.</param>
-    public static Aggregate Best(SqlType type, int sign)
+    public static Aggregate MinOrMax(SqlType type, int sign)
     {
         return new Aggregate(
             type,
@@ -47,7 +47,7 @@ internal static class ValueAggregates
 
         object? AddValue(object? state, object?[] row)
         {
-            var entries = CollectionFunctions.Items(state);
+            var entries = CollectionFunctions.AsList(state);
             var isIgnored = row[0] is null && ignoresNulls;
             var isComplete = !isLatest && entries.Count == limit;
             if (isIgnored || isComplete)
@@ -56,19 +56,19 @@ internal static class ValueAggregates
             }
 
             var retained = entries.Count < limit ? entries : entries.Skip(1);
-            return new List<object?>([.. retained, new[] { NextNumber(), row[0] }]);
+            return new List<object?>([.. retained, new[] { NextSequenceNumber(), row[0] }]);
         }
 
         object? GetValues(object? state)
         {
-            var values = CollectionFunctions.Items(state).ConvertAll(entry => ((object?[])entry!)[1]);
+            var values = CollectionFunctions.AsList(state).ConvertAll(entry => ((object?[])entry!)[1]);
             return count is null ? values.FirstOrDefault() : values;
         }
 
         object? MergeBySequence(object? left, object? right)
         {
-            var entries = CollectionFunctions.Items(left)
-                .Concat(CollectionFunctions.Items(right))
+            var entries = CollectionFunctions.AsList(left)
+                .Concat(CollectionFunctions.AsList(right))
                 .OrderBy(entry => (long)((object?[])entry!)[0]!)
                 .ToList();
             return isLatest ? entries.TakeLast(limit).ToList() : entries.Take(limit).ToList();
@@ -82,12 +82,12 @@ internal static class ValueAggregates
         Initial: new List<object?>(),
         Add: (state, row) => ChangeValueCount(state, row[0], 1),
         Remove: (state, row) => ChangeValueCount(state, row[0], -1),
-        Finish: state => CollectionFunctions.Items(state) is [object?[] onlyEntry] ? onlyEntry[0] : null,
+        Finish: state => CollectionFunctions.AsList(state) is [object?[] onlyEntry] ? onlyEntry[0] : null,
         Merge: MergeValueCounts);
 
     private static List<object?> ChangeValueCount(object? state, object? value, int delta)
     {
-        var entries = CollectionFunctions.Items(state).ConvertAll(entry => (object?[])entry!);
+        var entries = CollectionFunctions.AsList(state).ConvertAll(entry => (object?[])entry!);
         var index = entries.FindIndex(entry => Values.AreEqual(entry[0], value));
         var count = delta;
         if (index >= 0)
@@ -107,7 +107,7 @@ internal static class ValueAggregates
     private static object? MergeValueCounts(object? left, object? right)
     {
         var merged = left;
-        foreach (var entry in CollectionFunctions.Items(right))
+        foreach (var entry in CollectionFunctions.AsList(right))
         {
             var fields = (object?[])entry!;
             merged = ChangeValueCount(merged, value: fields[0], delta: (int)fields[1]!);
@@ -117,13 +117,13 @@ internal static class ValueAggregates
     }
 
     /// <summary>A number that is larger than all earlier ones. It is based on the clock, so that this also holds across restarts.</summary>
-    private static long NextNumber()
+    private static long NextSequenceNumber()
     {
         while (true)
         {
-            var last = Volatile.Read(ref _lastNumber);
+            var last = Volatile.Read(ref _lastSequenceNumber);
             var next = Math.Max(last + 1, DateTime.UtcNow.Ticks);
-            if (Interlocked.CompareExchange(ref _lastNumber, next, last) == last)
+            if (Interlocked.CompareExchange(ref _lastSequenceNumber, next, last) == last)
             {
                 return next;
             }

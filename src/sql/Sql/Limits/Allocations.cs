@@ -21,7 +21,7 @@ internal static class Allocations
     private static readonly SearchValues<char> ItemStarts = SearchValues.Create(",:[{");
     private static readonly SearchValues<string> RepeatedGroups = SearchValues.Create([")*", ")+", "){"], StringComparison.Ordinal);
 
-    public static string[] Split(string text, string separator)
+    public static string[] ReserveAndSplit(string text, string separator)
     {
         if (text.Length > ShortLength && separator.Length > 0)
         {
@@ -31,7 +31,7 @@ internal static class Allocations
         return text.Split(separator);
     }
 
-    public static IEnumerable<string> Characters(string text)
+    public static IEnumerable<string> ReserveAndSplitCharacters(string text)
     {
         ReserveParts(text.Length);
         return text.EnumerateRunes().Select(character => character.ToString());
@@ -50,7 +50,7 @@ internal static class Allocations
     }
 
     /// <summary>Estimates the memory for a JSON document, and for the values that are read from it.</summary>
-    public static long BytesToParse(ReadOnlySpan<byte> json)
+    public static long EstimateJsonParsingBytes(ReadOnlySpan<byte> json)
     {
         long separators = json.CountAny(",:"u8);
         long containers = json.CountAny("[{"u8);
@@ -58,11 +58,11 @@ internal static class Allocations
     }
 
     /// <summary>Reserves for writing a value as text or JSON.</summary>
-    public static void ReserveEncoding(object? value, SqlType? type) => CallGuard.Reserve(RowEncoding.BytesOf(value, type));
+    public static void ReserveEncoding(object? value, SqlType? type) => CallGuard.Reserve(RowEncoding.EstimateBytes(value, type));
 
     /// <summary>Reserves the stack of a regular expression, which grows with each repetition of a group.</summary>
     /// <returns>The text.</returns>
-    public static string Searched(string text, string pattern)
+    public static string ReserveRegexStack(string text, string pattern)
     {
         if (text.Length > ShortLength && pattern.AsSpan().ContainsAny(RepeatedGroups))
         {
@@ -73,16 +73,16 @@ internal static class Allocations
     }
 
     /// <summary>Finds and reserves matches one by one. LINQ would ask their collection for its count, which finds them all.</summary>
-    public static IEnumerable<Match> Counted(IEnumerable<Match> matches)
+    public static IEnumerable<Match> ReserveMatches(IEnumerable<Match> matches)
     {
         foreach (var match in matches)
         {
-            yield return Counted(match);
+            yield return ReserveMatch(match);
         }
     }
 
     /// <summary>Reserves for a match, and for the texts of its groups, which may overlap.</summary>
-    public static Match Counted(Match match)
+    public static Match ReserveMatch(Match match)
     {
         var bytes = (long)MatchBytes;
         for (var i = 0; i < match.Groups.Count; i++)

@@ -20,14 +20,14 @@ internal sealed class CallGuard(Growth growth)
     private static Frame _frame;
 
     /// <summary>Null in a persistent query. It is planned once, and has a new budget for each attempt.</summary>
-    private readonly StatementBudget? _planned = StatementBudget.Current;
+    private readonly StatementBudget? _planningBudget = StatementBudget.Current;
     private readonly Lock _gate = new();
-    private StatementBudget? _keptIn;
-    private long _keptBytes;
+    private StatementBudget? _resultBudget;
+    private long _reservedResultBytes;
 
     public bool CountsResults { get; init; } = true;
 
-    private StatementBudget? Budget => _planned ?? StatementBudget.Current;
+    private StatementBudget? Budget => _planningBudget ?? StatementBudget.Current;
 
     /// <summary>Declares bytes that the running call is about to allocate, besides those of its <see cref="Growth"/>.</summary>
     /// <exception cref="SqlException">The budget lacks them.</exception>
@@ -61,7 +61,7 @@ internal sealed class CallGuard(Growth growth)
     }
 
     /// <summary>Guards a conversion, unless the values of its type are always small.</summary>
-    public static Func<object, object?> Around(SqlType? from, Func<object, object?> convert, Growth growth = Growth.Usual)
+    public static Func<object, object?> GuardConversion(SqlType? from, Func<object, object?> convert, Growth growth = Growth.Usual)
     {
         if (from is null || Sizes.IsFixed(from))
         {
@@ -76,7 +76,7 @@ internal sealed class CallGuard(Growth growth)
     public object? Call<TArguments, TState>(TArguments arguments, TState state, Func<TArguments, TState, object?> body)
         where TArguments : class
     {
-        _planned?.Cancellation.ThrowIfCancellationRequested();
+        _planningBudget?.Cancellation.ThrowIfCancellationRequested();
         if (growth == Growth.None)
         {
             return body(arguments, state);
@@ -97,18 +97,18 @@ internal sealed class CallGuard(Growth growth)
             frame = outer;
         }
 
-        return CountsResults ? Keep(result) : result;
+        return CountsResults ? ReserveResult(result) : result;
     }
 
     /// <summary>Reserves the size of a result of this call site, and returns the result.</summary>
-    public object? Keep(object? result)
+    public object? ReserveResult(object? result)
     {
-        KeepBytes(Sizes.Of(result));
+        ReserveResultBytes(Sizes.Of(result));
         return result;
     }
 
     /// <summary>Reserves bytes until the statement ends, unless this call site has already reserved as many.</summary>
-    public void KeepBytes(long bytes)
+    public void ReserveResultBytes(long bytes)
     {
         if (bytes <= SmallResultBytes || Budget is not { } budget)
         {
@@ -117,12 +117,12 @@ internal sealed class CallGuard(Growth growth)
 
         lock (_gate)
         {
-            var reservedBytes = _keptIn == budget ? _keptBytes : 0;
+            var reservedBytes = _resultBudget == budget ? _reservedResultBytes : 0;
             if (bytes > reservedBytes)
             {
                 budget.Add(bytes - reservedBytes);
-                _keptIn = budget;
-                _keptBytes = bytes;
+                _resultBudget = budget;
+                _reservedResultBytes = bytes;
             }
         }
     }
@@ -134,17 +134,17 @@ internal sealed class CallGuard(Growth growth)
         public StatementBudget? Budget;
         public long TextLength;
         public long ReservedBytes;
-        private long _bytes;
+        private long _declaredBytes;
 
         public void Add(long bytes)
         {
-            _bytes += bytes;
-            if (_bytes - ReservedBytes > SmallCallBytes && Guard?.Budget is { } budget)
+            _declaredBytes += bytes;
+            if (_declaredBytes - ReservedBytes > SmallCallBytes && Guard?.Budget is { } budget)
             {
                 budget.Cancellation.ThrowIfCancellationRequested();
-                budget.Add(_bytes - ReservedBytes);
+                budget.Add(_declaredBytes - ReservedBytes);
                 Budget = budget;
-                ReservedBytes = _bytes;
+                ReservedBytes = _declaredBytes;
             }
         }
     }

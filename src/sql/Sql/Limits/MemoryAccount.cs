@@ -40,7 +40,7 @@ internal sealed class MemoryAccount(ServiceMemory memory, string owner, MemoryAc
         var spare = Volatile.Read(ref _reservedBytes) - total;
         if (bytes > 0 && spare < 0)
         {
-            Grow(total, bytes);
+            GrowReservation(total, bytes);
         }
         else if (bytes < 0 && spare > 2 * _stepBytes)
         {
@@ -57,7 +57,7 @@ internal sealed class MemoryAccount(ServiceMemory memory, string owner, MemoryAc
             var shared = Math.Min(spare, _reservation.Bytes);
             _reservation.Shrink(shared);
             _dedicated?.Shrink(spare - shared);
-            CountReserved(-spare);
+            AddReservedBytes(-spare);
         }
     }
 
@@ -68,11 +68,11 @@ internal sealed class MemoryAccount(ServiceMemory memory, string owner, MemoryAc
             _isDisposed = true;
             _reservation.Dispose();
             _dedicated?.Dispose();
-            CountReserved(-_reservedBytes);
+            AddReservedBytes(-_reservedBytes);
         }
     }
 
-    private void Grow(long total, long added)
+    private void GrowReservation(long total, long added)
     {
         lock (_gate)
         {
@@ -84,36 +84,36 @@ internal sealed class MemoryAccount(ServiceMemory memory, string owner, MemoryAc
             var missing = total - _reservedBytes + _stepBytes;
             if (TryReserveFromAnyBudget(missing))
             {
-                CountReserved(missing);
+                AddReservedBytes(missing);
                 return;
             }
 
             Interlocked.Add(ref _bytes, -added);
-            throw Rejection(missing);
+            throw CreateOutOfMemoryError(missing);
         }
     }
 
     private bool TryReserveFromAnyBudget(long bytes)
     {
         _dedicated ??= Dedicated?.Open(owner);
-        if (_dedicated?.TryGrow(bytes) == true || TryReserve(bytes))
+        if (_dedicated?.TryGrow(bytes) == true || TryReserveShared(bytes))
         {
             return true;
         }
 
-        var hasClearedCaches = Caches.Release(memory);
-        return hasClearedCaches && TryReserve(bytes);
+        var hasClearedCaches = Caches.ClearAll(memory);
+        return hasClearedCaches && TryReserveShared(bytes);
     }
 
-    private bool TryReserve(long bytes) => bytes <= MaxBytes - memory.ReservedBytes && _reservation.TryGrow(bytes);
+    private bool TryReserveShared(long bytes) => bytes <= MaxBytes - memory.ReservedBytes && _reservation.TryGrow(bytes);
 
-    private void CountReserved(long bytes)
+    private void AddReservedBytes(long bytes)
     {
         Interlocked.Add(ref _reservedBytes, bytes);
         Interlocked.Add(ref _relatedBytes.Value, bytes);
     }
 
-    private SqlException Rejection(long missing)
+    private SqlException CreateOutOfMemoryError(long missing)
     {
         var ownBytes = Volatile.Read(ref _relatedBytes.Value);
         var needed = ownBytes + missing;

@@ -6,7 +6,7 @@ internal sealed class PeakMemory(MemoryAccount account) : IDisposable
     private long _bytes;
 
     /// <exception cref="SqlException">The budget lacks the bytes.</exception>
-    public void Fit(long bytes)
+    public void EnsureReserved(long bytes)
     {
         if (bytes > _bytes)
         {

@@ -27,12 +27,12 @@ internal static class Sizes
     /// <summary>The size limit for values that are computed together: a row, an array, a call's arguments, or a statement's constants.</summary>
     private const long MaxComputed = 256 << 20;
 
-    private const int Header = 24;
+    private const int ObjectHeader = 24;
     private const int Reference = 8;
 
     /// <summary>Adds a value to those that are computed together.</summary>
     /// <exception cref="SqlException">Together they are too large.</exception>
-    public static object? Counted(object? value, ref long bytes)
+    public static object? CountAgainstLimit(object? value, ref long bytes)
     {
         bytes += Of(value);
         if (bytes > MaxComputed)
@@ -50,23 +50,23 @@ internal static class Sizes
     public static long Of(object? value) => value switch
     {
         null => 0,
-        string text => Header + (2L * text.Length),
-        long or int or double or bool => Header,
+        string text => ObjectHeader + (2L * text.Length),
+        long or int or double or bool => ObjectHeader,
         object?[] row => Of(row),
-        List<object?> items => Entry + OfItems(CollectionsMarshal.AsSpan(items)),
-        decimal => Header + Reference,
-        byte[] bytes => Header + bytes.Length,
-        WideDecimal wide => Entry + Header + wide.Unscaled.GetByteCount(),
+        List<object?> items => Entry + MeasureItems(CollectionsMarshal.AsSpan(items)),
+        decimal => ObjectHeader + Reference,
+        byte[] bytes => ObjectHeader + bytes.Length,
+        WideDecimal wide => Entry + ObjectHeader + wide.Unscaled.GetByteCount(),
         IDictionary<object, object?> map => (4 * Entry) + map.Sum(entry => Entry + Of(entry.Key) + Of(entry.Value)),
-        IList items => Entry + Header + items.Cast<object?>().Sum(item => Reference + Of(item)),
-        _ => Header + Reference,
+        IList items => Entry + ObjectHeader + items.Cast<object?>().Sum(item => Reference + Of(item)),
+        _ => ObjectHeader + Reference,
     };
 
-    public static long Of(object?[] row) => OfItems(row);
+    public static long Of(object?[] row) => MeasureItems(row);
 
-    private static long OfItems(ReadOnlySpan<object?> row)
+    private static long MeasureItems(ReadOnlySpan<object?> row)
     {
-        var size = Header + ((long)Reference * row.Length);
+        var size = ObjectHeader + ((long)Reference * row.Length);
         foreach (var value in row)
         {
             size += Of(value);

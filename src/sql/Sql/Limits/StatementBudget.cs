@@ -12,12 +12,12 @@ internal sealed class StatementBudget : IDisposable
     private static readonly AsyncLocal<StatementBudget?> Ambient = new();
 
     /// <summary>Persistent queries use this memory first, so that they and requests do not starve each other.</summary>
-    private static readonly ServiceMemory OfPersistentQueries = new(ServiceMemory.HeapBytes / 3);
+    private static readonly ServiceMemory PersistentQueryMemory = new(ServiceMemory.HeapBytes / 3);
 
     private readonly StatementBudget? _outer = Ambient.Value;
     private readonly MemoryAccount _account;
-    private int _owners = 1;
-    private bool _countsAll;
+    private int _ownerCount = 1;
+    private bool _hasReservedFreeBytes;
     private bool _hasEnded;
 
     private StatementBudget(ServiceMemory memory, MemoryAccount account)
@@ -55,7 +55,7 @@ internal sealed class StatementBudget : IDisposable
 
     /// <summary>Sets the budget for one attempt of a persistent query.</summary>
     public static StatementBudget BeginPersistent(ServiceMemory memory) =>
-        new(memory, new MemoryAccount(memory, "The query") { IsLongLived = true, Dedicated = OfPersistentQueries });
+        new(memory, new MemoryAccount(memory, "The query") { IsLongLived = true, Dedicated = PersistentQueryMemory });
 
     /// <summary>Announces a step of parsing or planning.</summary>
     /// <param name="bytes">What the step allocates and keeps until the statement ends.</param>
@@ -77,13 +77,13 @@ internal sealed class StatementBudget : IDisposable
     /// <param name="countsAll">Whether <see cref="FreeBytes"/> are reserved too, because a session can have many such owners.</param>
     public IDisposable Retain(bool countsAll = false)
     {
-        if (countsAll && !_countsAll)
+        if (countsAll && !_hasReservedFreeBytes)
         {
             Add(FreeBytes);
-            _countsAll = true;
+            _hasReservedFreeBytes = true;
         }
 
-        Interlocked.Increment(ref _owners);
+        Interlocked.Increment(ref _ownerCount);
         return new Owner(this);
     }
 
@@ -95,13 +95,13 @@ internal sealed class StatementBudget : IDisposable
             Ambient.Value = _outer;
             // Sessions retain thousands of prepared statements, each far smaller than a step of its account.
             _account.Trim();
-            Release();
+            ReleaseOwner();
         }
     }
 
-    private void Release()
+    private void ReleaseOwner()
     {
-        if (Interlocked.Decrement(ref _owners) == 0)
+        if (Interlocked.Decrement(ref _ownerCount) == 0)
         {
             _account.Dispose();
         }
@@ -111,6 +111,6 @@ internal sealed class StatementBudget : IDisposable
     {
         private StatementBudget? _budget = budget;
 
-        public void Dispose() => Interlocked.Exchange(ref _budget, null)?.Release();
+        public void Dispose() => Interlocked.Exchange(ref _budget, null)?.ReleaseOwner();
     }
 }

@@ -8,27 +8,27 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
     private static readonly string[] Comparisons = ["=", "<>", "!=", "<", "<=", ">", ">="];
 
     /// <summary>Functions whose first argument is a time unit such as MINUTES, and not a column.</summary>
-    private static readonly string[] FunctionsOfUnits = ["DATEADD", "DATESUB", "TIMEADD", "TIMESUB", "TIMESTAMPADD", "TIMESTAMPSUB"];
+    private static readonly string[] FunctionsWithTimeUnit = ["DATEADD", "DATESUB", "TIMEADD", "TIMESUB", "TIMESTAMPADD", "TIMESTAMPSUB"];
 
     /// <summary>A chain of operators becomes a nested tree that is evaluated recursively, so longer chains would overflow the stack.</summary>
     private const int MaxOperators = 2000;
 
-    private static readonly string[] Units = ["MILLISECOND", "SECOND", "MINUTE", "HOUR", "DAY"];
+    private static readonly string[] TimeUnits = ["MILLISECOND", "SECOND", "MINUTE", "HOUR", "DAY"];
 
-    private bool _isWithin;
-    private int _operators;
+    private bool _isInExpression;
+    private int _operatorCount;
 
-    protected Expression Expression()
+    protected Expression ReadExpression()
     {
-        var isNested = _isWithin;
-        _isWithin = true;
+        var isNested = _isInExpression;
+        _isInExpression = true;
         if (!isNested)
         {
-            _operators = 0;
+            _operatorCount = 0;
         }
 
-        var expression = Nested(Or);
-        _isWithin = isNested;
+        var expression = ReadNested(ReadDisjunction);
+        _isInExpression = isNested;
         return expression;
     }
 
@@ -38,7 +38,7 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
     /// <summary>Called for a construct that only pull queries support.</summary>
     protected abstract void RequirePullQuery(string what);
 
-    private Binary Joined(string symbol, Expression left, Expression right)
+    private Binary CreateBinary(string symbol, Expression left, Expression right)
     {
         CountOperator();
         return new Binary(symbol, left, right);
@@ -46,47 +46,47 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
 
     private void CountOperator()
     {
-        if (_operators >= MaxOperators)
+        if (_operatorCount >= MaxOperators)
         {
             throw Wrong($"an expression has more than {MaxOperators} operators; IN compares a value with many others");
         }
 
-        _operators++;
+        _operatorCount++;
     }
 
-    private Expression Or()
+    private Expression ReadDisjunction()
     {
-        var left = And();
+        var left = ReadConjunction();
         while (TryTake("OR"))
         {
-            left = Joined("OR", left, And());
+            left = CreateBinary("OR", left, ReadConjunction());
         }
 
         return left;
     }
 
-    private Expression And()
+    private Expression ReadConjunction()
     {
-        var left = Not();
+        var left = ReadNegation();
         while (TryTake("AND"))
         {
-            left = Joined("AND", left, Not());
+            left = CreateBinary("AND", left, ReadNegation());
         }
 
         return left;
     }
 
-    private Expression Not() => TryTake("NOT") ? new Unary("NOT", Nested(Not)) : Predicate();
+    private Expression ReadNegation() => TryTake("NOT") ? new Unary("NOT", ReadNested(ReadNegation)) : ReadPredicate();
 
-    private Expression Predicate()
+    private Expression ReadPredicate()
     {
-        var value = Sum();
+        var value = ReadSum();
         foreach (var comparison in Comparisons)
         {
             if (TryTake(comparison))
             {
                 var symbol = comparison == "!=" ? "<>" : comparison;
-                return new Binary(symbol, value, Sum());
+                return new Binary(symbol, value, ReadSum());
             }
         }
 
@@ -95,38 +95,38 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
             var isNot = TryTake("NOT");
             if (TryTake("DISTINCT", "FROM"))
             {
-                return Negated(!isNot, new Binary("IS NOT DISTINCT", value, Sum()));
+                return NegateIf(!isNot, new Binary("IS NOT DISTINCT", value, ReadSum()));
             }
 
             Expect("NULL");
-            return Negated(isNot, new IsNull(value));
+            return NegateIf(isNot, new IsNull(value));
         }
 
         var isNegated = TryTake("NOT");
         if (TryTake("BETWEEN"))
         {
-            var low = Sum();
+            var low = ReadSum();
             Expect("AND");
-            return Negated(isNegated, new Between(value, low, Sum()));
+            return NegateIf(isNegated, new Between(value, low, ReadSum()));
         }
 
         if (TryTake("IN"))
         {
             Expect("(");
-            if (IsQuery)
+            if (IsAtQuery)
             {
-                return Negated(isNegated, ReadSubQueryExpression(SubQueryKind.In, value));
+                return NegateIf(isNegated, ReadSubQueryExpression(SubQueryKind.In, value));
             }
 
-            var values = List(Expression);
+            var values = ReadSeparated(ReadExpression);
             Expect(")");
-            return Negated(isNegated, new In(value, values));
+            return NegateIf(isNegated, new In(value, values));
         }
 
         if (TryTake("LIKE"))
         {
-            var pattern = Sum();
-            return Negated(isNegated, new Like(value, pattern, ReadEscapeClause()));
+            var pattern = ReadSum();
+            return NegateIf(isNegated, new Like(value, pattern, ReadEscapeClause()));
         }
 
         if (isNegated)
@@ -153,41 +153,41 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
         return escape[0];
     }
 
-    private static Expression Negated(bool isNegated, Expression expression) => isNegated ? new Unary("NOT", expression) : expression;
+    private static Expression NegateIf(bool isNegated, Expression expression) => isNegated ? new Unary("NOT", expression) : expression;
 
-    private Expression Sum()
+    private Expression ReadSum()
     {
-        var left = Product();
+        var left = ReadProduct();
         while (Current.Is("+") || Current.Is("-") || Current.Is("||"))
         {
-            left = Joined(Take().Text, left, Product());
+            left = CreateBinary(Take().Text, left, ReadProduct());
         }
 
         return left;
     }
 
-    private Expression Product()
+    private Expression ReadProduct()
     {
-        var left = Sign();
+        var left = ReadSignedValue();
         while (Current.Is("*") || Current.Is("/") || Current.Is("%"))
         {
-            left = Joined(Take().Text, left, Sign());
+            left = CreateBinary(Take().Text, left, ReadSignedValue());
         }
 
         return left;
     }
 
-    private Expression Sign()
+    private Expression ReadSignedValue()
     {
         if (TryTake("-"))
         {
             // The sign is part of a whole number, because the smallest ones have no positive counterpart.
             if (Current.Kind == TokenKind.Integer)
             {
-                return WholeLiteral($"-{Take().Text}");
+                return ParseIntegerLiteral($"-{Take().Text}");
             }
 
-            return Nested(Sign) switch
+            return ReadNested(ReadSignedValue) switch
             {
                 Literal { Value: int number } => new Literal(-number),
                 Literal { Value: long number } => new Literal(-number),
@@ -197,10 +197,10 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
             };
         }
 
-        return TryTake("+") ? Nested(Sign) : Suffixed();
+        return TryTake("+") ? ReadNested(ReadSignedValue) : ReadPostfixExpression();
     }
 
-    private Literal WholeLiteral(string text)
+    private Literal ParseIntegerLiteral(string text)
     {
         if (int.TryParse(text, CultureInfo.InvariantCulture, out var integer))
         {
@@ -212,27 +212,27 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
             return new Literal(bigint);
         }
 
-        throw Rejected(
+        throw CreateErrorAtCurrentToken(
             $"invalid numeric literal: {text} is no BIGINT, and needs a point to be a DECIMAL.",
             SqlError.NumericValueOutOfRange);
     }
 
-    private Expression Suffixed()
+    private Expression ReadPostfixExpression()
     {
-        var value = Primary();
+        var value = ReadPrimary();
         while (true)
         {
             if (TryTake("["))
             {
                 CountOperator();
-                value = new Subscript(value, Sum());
+                value = new Subscript(value, ReadSum());
                 Expect("]");
             }
             else if (Current.Is("->") && !Peek().Is("*"))
             {
                 CountOperator();
                 Take();
-                value = new Field(value, Name("the name of a field"));
+                value = new Field(value, ReadName("the name of a field"));
             }
             else
             {
@@ -250,7 +250,7 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
             case TokenKind.Text:
                 return new Literal(Take().Text);
             case TokenKind.Integer:
-                return WholeLiteral(Take().Text);
+                return ParseIntegerLiteral(Take().Text);
             case TokenKind.Decimal:
                 Take();
                 if (token.Text.Length > Decimals.MaxDigits)
@@ -264,7 +264,7 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
                 var real = double.Parse(token.Text, CultureInfo.InvariantCulture);
                 if (!double.IsFinite(real))
                 {
-                    throw Rejected($"number overflows DOUBLE: {token.Text}.", SqlError.NumericValueOutOfRange);
+                    throw CreateErrorAtCurrentToken($"number overflows DOUBLE: {token.Text}.", SqlError.NumericValueOutOfRange);
                 }
 
                 return new Literal(real);
@@ -283,7 +283,7 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
         return TryTake("NULL") ? new Literal(null) : null;
     }
 
-    private Expression Primary()
+    private Expression ReadPrimary()
     {
         if (TryReadLiteral() is { } literal)
         {
@@ -297,85 +297,85 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
 
         if (TryTake("("))
         {
-            if (IsQuery)
+            if (IsAtQuery)
             {
                 return ReadSubQueryExpression(SubQueryKind.Value, null);
             }
 
-            var inner = Expression();
+            var inner = ReadExpression();
             Expect(")");
             return inner;
         }
 
         if (TryTake("CASE"))
         {
-            return CaseRest();
+            return ReadCaseBody();
         }
 
         if (TryTake("CAST", "("))
         {
-            var value = Expression();
+            var value = ReadExpression();
             Expect("AS");
-            var type = Type();
+            var type = ReadType();
             Expect(")");
             return new Cast(value, type);
         }
 
         if (TryTake("ARRAY", "["))
         {
-            var items = Current.Is("]") ? [] : List(Expression);
+            var items = Current.Is("]") ? [] : ReadSeparated(ReadExpression);
             Expect("]");
             return new ArrayOf(items);
         }
 
         if (TryTake("MAP", "("))
         {
-            var entries = Current.Is(")") ? [] : List(() => Entry(Expression));
+            var entries = Current.Is(")") ? [] : ReadSeparated(() => ReadEntry(ReadExpression));
             Expect(")");
             return new MapOf(entries);
         }
 
         if (TryTake("STRUCT", "("))
         {
-            var fields = Current.Is(")") ? [] : List(() => Entry(() => Name("the name of a field")));
+            var fields = Current.Is(")") ? [] : ReadSeparated(() => ReadEntry(() => ReadName("the name of a field")));
             Expect(")");
             return new StructOf(fields);
         }
 
-        return NameOrCall();
+        return ReadColumnOrCall();
     }
 
-    private bool IsQuery => Current.Is("SELECT") || Current.Is("WITH");
+    private bool IsAtQuery => Current.Is("SELECT") || Current.Is("WITH");
 
     /// <summary>Reads a subquery whose opening parenthesis was already read.</summary>
     private SubQuery ReadSubQueryExpression(SubQueryKind kind, Expression? value)
     {
         var start = Current.Start;
         var query = ReadSubQuery();
-        var text = TextFrom(start);
+        var text = GetTextFrom(start);
         Expect(")");
         return new SubQuery(kind, value, query, text);
     }
 
-    private (T Key, Expression Value) Entry<T>(Func<T> readKey)
+    private (T Key, Expression Value) ReadEntry<T>(Func<T> readKey)
     {
         var name = readKey();
         Expect(":=");
-        return (name, Expression());
+        return (name, ReadExpression());
     }
 
-    private Expression CaseRest()
+    private Expression ReadCaseBody()
     {
-        var value = Current.Is("WHEN") ? null : Expression();
+        var value = Current.Is("WHEN") ? null : ReadExpression();
         var cases = new List<(Expression, Expression)>();
         while (TryTake("WHEN"))
         {
-            var when = Expression();
+            var when = ReadExpression();
             Expect("THEN");
-            cases.Add((when, Expression()));
+            cases.Add((when, ReadExpression()));
         }
 
-        var otherwise = TryTake("ELSE") ? Expression() : null;
+        var otherwise = TryTake("ELSE") ? ReadExpression() : null;
         Expect("END");
         if (cases.Count <= 0)
         {
@@ -385,7 +385,7 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
         return new Case(value, cases, otherwise);
     }
 
-    private Expression NameOrCall()
+    private Expression ReadColumnOrCall()
     {
         // Some keywords are also function names.
         if (!IsName && !Peek().Is("("))
@@ -414,7 +414,7 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
             }
             else if (!Current.Is(")"))
             {
-                arguments = List(Argument);
+                arguments = ReadSeparated(ReadArgument);
             }
 
             Expect(")");
@@ -423,7 +423,7 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
 
         if (TryTake("."))
         {
-            return new ColumnReference(name, Name("the name of a column"));
+            return new ColumnReference(name, ReadName("the name of a column"));
         }
 
         return new ColumnReference(null, name) { IsInDoubleQuotes = Text[Before.Start] == '"' };
@@ -437,9 +437,9 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
             return [new Star()];
         }
 
-        if (FunctionsOfUnits.Contains(function)
+        if (FunctionsWithTimeUnit.Contains(function)
             && arguments is [ColumnReference { Source: null } unit, var count, var time]
-            && Units.Contains(unit.Name.TrimEnd('S')))
+            && TimeUnits.Contains(unit.Name.TrimEnd('S')))
         {
             return [new Literal(unit.Name), count, time];
         }
@@ -447,27 +447,27 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
         return arguments;
     }
 
-    private Expression Argument()
+    private Expression ReadArgument()
     {
-        if (Current.Is("(") && IsLambda())
+        if (Current.Is("(") && IsAtLambdaParameters())
         {
             Take();
-            var parameters = List(() => Name("the name of a parameter"));
+            var parameters = ReadSeparated(() => ReadName("the name of a parameter"));
             Expect(")", "=>");
-            return new Lambda(parameters, Expression());
+            return new Lambda(parameters, ReadExpression());
         }
 
         if (IsName && Peek().Is("=>"))
         {
-            var parameter = Name();
+            var parameter = ReadName();
             Expect("=>");
-            return new Lambda([parameter], Expression());
+            return new Lambda([parameter], ReadExpression());
         }
 
-        return Expression();
+        return ReadExpression();
     }
 
-    private bool IsLambda()
+    private bool IsAtLambdaParameters()
     {
         var ahead = 1;
         while (!Peek(ahead).Is(")") && Peek(ahead).Kind != TokenKind.End)

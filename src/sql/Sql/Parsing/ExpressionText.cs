@@ -9,20 +9,20 @@ internal static class ExpressionText
     public static string Of(Expression? expression)
     {
         StatementBudget.Step();
-        return Format(expression);
+        return FormatExpression(expression);
     }
 
-    private static string Format(Expression? expression) => expression switch
+    private static string FormatExpression(Expression? expression) => expression switch
     {
         null => "",
         Literal { Value: string text } => $"'{text.Replace("'", "''", StringComparison.Ordinal)}'",
         Literal { Value: null } => "NULL",
-        Literal literal => TextOf(literal.Value),
+        Literal literal => FormatLiteral(literal.Value),
         ColumnReference reference => reference.ToString(),
         Unary unary => $"({unary.Operator} {Of(unary.Operand)})",
         Binary binary => $"({Of(binary.Left)} {binary.Operator} {Of(binary.Right)})",
         Between between => $"({Of(between.Value)} BETWEEN {Of(between.Low)} AND {Of(between.High)})",
-        In @in => $"({Of(@in.Value)} IN ({List(@in.Values)}))",
+        In @in => $"({Of(@in.Value)} IN ({FormatList(@in.Values)}))",
         Like like => $"({Of(like.Value)} LIKE {Of(like.Pattern)} {like.Escape})",
         IsNull isNull => $"({Of(isNull.Value)} IS NULL)",
         Case @case =>
@@ -30,26 +30,26 @@ internal static class ExpressionText
                 + $"{Of(@case.Else)} END)",
         Cast { Modifier: { } size } cast => $"CAST({Of(cast.Value)} AS {cast.Type}({size}))",
         Cast cast => $"CAST({Of(cast.Value)} AS {cast.Type})",
-        Call { IsDistinct: true } call => $"{call.Name}(DISTINCT {List(call.Arguments)}){ClausesOf(call)}",
-        Call call => $"{call.Name}({List(call.Arguments)}){ClausesOf(call)}",
+        Call { IsDistinct: true } call => $"{call.Name}(DISTINCT {FormatList(call.Arguments)}){FormatCallClauses(call)}",
+        Call call => $"{call.Name}({FormatList(call.Arguments)}){FormatCallClauses(call)}",
         Parameter parameter => $"${parameter.Number}",
         Quantified any => $"({Of(any.Value)} {any.Operator} {(any.IsAll ? "ALL" : "ANY")} ({Of(any.Array)}))",
         Slice slice => $"{Of(slice.Value)}[{Of(slice.From)}:{Of(slice.To)}]",
-        RowOf row => $"ROW({List(row.Items)})",
+        RowOf row => $"ROW({FormatList(row.Items)})",
         SubQuery query => $"({Of(query.Value)} {query.Kind} ({query.Text}))",
-        Computed computed => $"{computed.Text}({List(computed.Arguments)})",
+        Computed computed => $"{computed.Text}({FormatList(computed.Arguments)})",
         Star => "*",
         Lambda lambda => $"({string.Join(", ", lambda.Parameters)}) => {Of(lambda.Body)}",
         Subscript subscript => $"{Of(subscript.Value)}[{Of(subscript.Index)}]",
         Field field => $"{Of(field.Value)}->{field.Name}",
-        ArrayOf array => $"ARRAY[{List(array.Items)}]",
+        ArrayOf array => $"ARRAY[{FormatList(array.Items)}]",
         MapOf map => $"MAP({string.Join(", ", map.Entries.Select(entry => $"{Of(entry.Key)}:={Of(entry.Value)}"))})",
         StructOf fields => $"STRUCT({string.Join(", ", fields.Fields.Select(field => $"{field.Name}:={Of(field.Value)}"))})",
         _ => throw new InvalidOperationException(expression.GetType().Name),
     };
 
     /// <summary>Numbers of different types have different texts.</summary>
-    private static string TextOf(object value)
+    private static string FormatLiteral(object value)
     {
         var text = Convert.ToString(value, CultureInfo.InvariantCulture)!;
         return value switch
@@ -62,13 +62,13 @@ internal static class ExpressionText
         };
     }
 
-    private static string ClausesOf(Call call)
+    private static string FormatCallClauses(Call call)
     {
         var clauses = "";
         if (call.OrderBy.Count > 0)
         {
             var withinGroup = call.IsWithinGroup ? "WITHIN GROUP " : "";
-            clauses += $" {withinGroup}(ORDER BY {Sorted(call.OrderBy)})";
+            clauses += $" {withinGroup}(ORDER BY {FormatOrderings(call.OrderBy)})";
         }
 
         if (call.Filter is not null)
@@ -78,13 +78,13 @@ internal static class ExpressionText
 
         if (call.Over is { } over)
         {
-            clauses += $" OVER (PARTITION BY {List(over.PartitionBy)} ORDER BY {Sorted(over.OrderBy)} {FrameOf(over.Frame)})";
+            clauses += $" OVER (PARTITION BY {FormatList(over.PartitionBy)} ORDER BY {FormatOrderings(over.OrderBy)} {FormatFrame(over.Frame)})";
         }
 
         return clauses;
     }
 
-    private static string FrameOf(Frame? frame)
+    private static string FormatFrame(Frame? frame)
     {
         if (frame is null)
         {
@@ -95,7 +95,7 @@ internal static class ExpressionText
         return $"{unit} BETWEEN {Of(start.Offset)} {start.Kind} AND {Of(end.Offset)} {end.Kind}";
     }
 
-    private static string Sorted(IEnumerable<Ordering> orderings) => string.Join(", ", orderings.Select(FormatOrdering));
+    private static string FormatOrderings(IEnumerable<Ordering> orderings) => string.Join(", ", orderings.Select(FormatOrdering));
 
     private static string FormatOrdering(Ordering ordering)
     {
@@ -104,5 +104,5 @@ internal static class ExpressionText
         return $"{Of(ordering.Value)} {direction} {nulls}";
     }
 
-    private static string List(IEnumerable<Expression> expressions) => string.Join(", ", expressions.Select(Of));
+    private static string FormatList(IEnumerable<Expression> expressions) => string.Join(", ", expressions.Select(Of));
 }

@@ -12,7 +12,7 @@ internal sealed class Lexer(string text)
         "::", "!~", "~", "^",
     ];
 
-    private int _at;
+    private int _position;
 
     /// <exception cref="SqlException">A string or comment is not terminated, or a character is not valid.</exception>
     public static List<Token> Read(string text)
@@ -24,7 +24,7 @@ internal sealed class Lexer(string text)
         do
         {
             StatementBudget.Step(Sizes.Token);
-            tokens.Add(lexer.Next());
+            tokens.Add(lexer.ReadToken());
         }
         while (tokens[^1].Kind != TokenKind.End);
         return tokens;
@@ -34,78 +34,78 @@ internal sealed class Lexer(string text)
     public static IEnumerable<Token> Scan(string text)
     {
         var lexer = new Lexer(text);
-        for (var token = lexer.Next(); token.Kind != TokenKind.End; token = lexer.Next())
+        for (var token = lexer.ReadToken(); token.Kind != TokenKind.End; token = lexer.ReadToken())
         {
             yield return token;
         }
     }
 
     /// <summary>The line and the column are both counted from 1.</summary>
-    public static (int Line, int Column) PlaceOf(string text, int position)
+    public static (int Line, int Column) GetLineAndColumn(string text, int position)
     {
         var before = text.AsSpan(0, position);
         return (before.Count('\n') + 1, position - before.LastIndexOf('\n'));
     }
 
     /// <returns>The null character beyond the end of the text.</returns>
-    private char PeekCharacter(int ahead = 0) => _at + ahead < text.Length ? text[_at + ahead] : '\0';
+    private char PeekCharacter(int ahead = 0) => _position + ahead < text.Length ? text[_position + ahead] : '\0';
 
-    private Token Next()
+    private Token ReadToken()
     {
-        SkipBlanks();
-        if (_at == text.Length)
+        SkipWhitespaceAndComments();
+        if (_position == text.Length)
         {
-            return new Token(TokenKind.End, "", _at, _at);
+            return new Token(TokenKind.End, "", _position, _position);
         }
 
-        var start = _at;
-        var first = text[_at];
+        var start = _position;
+        var first = text[_position];
         if (first is '\'' or '"' or '`')
         {
-            var value = Quoted(first);
+            var value = ReadQuoted(first);
             var kind = first == '\'' ? TokenKind.Text : TokenKind.QuotedName;
-            return new Token(kind, value, start, _at);
+            return new Token(kind, value, start, _position);
         }
 
         var startsFraction = first == '.' && char.IsAsciiDigit(PeekCharacter(1));
         if (char.IsAsciiDigit(first) || startsFraction)
         {
-            return Number();
+            return ReadNumber();
         }
 
         if (char.IsLetter(first) || first is '_' or '@')
         {
-            return new Token(TokenKind.Word, Word().ToUpperInvariant(), start, _at);
+            return new Token(TokenKind.Word, ReadWord().ToUpperInvariant(), start, _position);
         }
 
-        var symbol = Symbols.FirstOrDefault(symbol => string.CompareOrdinal(text, _at, symbol, 0, symbol.Length) == 0)
-            ?? throw SyntaxError($"'{first}' has no meaning here");
-        _at += symbol.Length;
-        return new Token(TokenKind.Symbol, symbol, start, _at);
+        var symbol = Symbols.FirstOrDefault(symbol => string.CompareOrdinal(text, _position, symbol, 0, symbol.Length) == 0)
+            ?? throw CreateSyntaxError($"'{first}' has no meaning here");
+        _position += symbol.Length;
+        return new Token(TokenKind.Symbol, symbol, start, _position);
     }
 
-    private void SkipBlanks()
+    private void SkipWhitespaceAndComments()
     {
-        while (_at < text.Length)
+        while (_position < text.Length)
         {
-            if (char.IsWhiteSpace(text[_at]) || text[_at] == '\uFEFF')
+            if (char.IsWhiteSpace(text[_position]) || text[_position] == '\uFEFF')
             {
-                _at++;
+                _position++;
             }
-            else if (string.CompareOrdinal(text, _at, "--", 0, 2) == 0)
+            else if (string.CompareOrdinal(text, _position, "--", 0, 2) == 0)
             {
-                var end = text.IndexOf('\n', _at);
-                _at = end < 0 ? text.Length : end + 1;
+                var end = text.IndexOf('\n', _position);
+                _position = end < 0 ? text.Length : end + 1;
             }
-            else if (string.CompareOrdinal(text, _at, "/*", 0, 2) == 0)
+            else if (string.CompareOrdinal(text, _position, "/*", 0, 2) == 0)
             {
-                var end = text.IndexOf("*/", _at + 2, StringComparison.Ordinal);
+                var end = text.IndexOf("*/", _position + 2, StringComparison.Ordinal);
                 if (end < 0)
                 {
-                    throw SyntaxError("the comment has no end");
+                    throw CreateSyntaxError("the comment has no end");
                 }
 
-                _at = end + 2;
+                _position = end + 2;
             }
             else
             {
@@ -115,10 +115,10 @@ internal sealed class Lexer(string text)
     }
 
     /// <summary>Reads a quoted string or name. A quote inside it is written twice.</summary>
-    private string Quoted(char quote)
+    private string ReadQuoted(char quote)
     {
         var value = new StringBuilder();
-        for (var i = _at + 1; i < text.Length; i++)
+        for (var i = _position + 1; i < text.Length; i++)
         {
             if (text[i] != quote)
             {
@@ -131,23 +131,23 @@ internal sealed class Lexer(string text)
             }
             else
             {
-                _at = i + 1;
+                _position = i + 1;
                 return value.ToString();
             }
         }
 
-        throw SyntaxError($"the text that begins with {quote} has no end");
+        throw CreateSyntaxError($"the text that begins with {quote} has no end");
     }
 
-    private Token Number()
+    private Token ReadNumber()
     {
-        var start = _at;
+        var start = _position;
         var kind = TokenKind.Integer;
         SkipDigits();
         if (PeekCharacter() == '.')
         {
             kind = TokenKind.Decimal;
-            _at++;
+            _position++;
             SkipDigits();
         }
 
@@ -158,7 +158,7 @@ internal sealed class Lexer(string text)
             if (char.IsAsciiDigit(PeekCharacter(prefixLength)))
             {
                 kind = TokenKind.Double;
-                _at += prefixLength;
+                _position += prefixLength;
                 SkipDigits();
             }
         }
@@ -167,35 +167,35 @@ internal sealed class Lexer(string text)
         if (kind == TokenKind.Integer && continuesAsName)
         {
             // Names may begin with digits.
-            Word();
-            return new Token(TokenKind.Word, text[start.._at].ToUpperInvariant(), start, _at);
+            ReadWord();
+            return new Token(TokenKind.Word, text[start.._position].ToUpperInvariant(), start, _position);
         }
 
-        return new Token(kind, text[start.._at], start, _at);
+        return new Token(kind, text[start.._position], start, _position);
     }
 
     private void SkipDigits()
     {
         while (char.IsAsciiDigit(PeekCharacter()))
         {
-            _at++;
+            _position++;
         }
     }
 
-    private string Word()
+    private string ReadWord()
     {
-        var start = _at;
+        var start = _position;
         while (char.IsLetterOrDigit(PeekCharacter()) || PeekCharacter() is '_' or '@' or '$')
         {
-            _at++;
+            _position++;
         }
 
-        return text[start.._at];
+        return text[start.._position];
     }
 
-    private SqlException SyntaxError(string problem)
+    private SqlException CreateSyntaxError(string problem)
     {
-        var (line, column) = PlaceOf(text, _at);
-        return new SqlException($"line {line}, column {column}: {problem}.") { Position = _at + 1 };
+        var (line, column) = GetLineAndColumn(text, _position);
+        return new SqlException($"line {line}, column {column}: {problem}.") { Position = _position + 1 };
     }
 }

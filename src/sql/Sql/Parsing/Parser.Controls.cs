@@ -4,7 +4,7 @@ namespace Milena.Sql.Parsing;
 internal sealed partial class Parser
 {
     /// <returns>Null if the next statement is of another kind.</returns>
-    private Statement? Control()
+    private Statement? TryReadControlStatement()
     {
         if (TryTake("TERMINATE"))
         {
@@ -14,41 +14,41 @@ internal sealed partial class Parser
                 TryTake("QUERY");
             }
 
-            return new TerminateQuery(QueryOrAll());
+            return new TerminateQuery(ReadQueryIdOrAll());
         }
 
         if (TryTake("PAUSE"))
         {
-            return new PauseQuery(QueryOrAll());
+            return new PauseQuery(ReadQueryIdOrAll());
         }
 
         if (TryTake("RESUME"))
         {
-            return new ResumeQuery(QueryOrAll());
+            return new ResumeQuery(ReadQueryIdOrAll());
         }
 
         if (TryTake("SET"))
         {
-            var name = Quoted("the name of a setting");
+            var name = ReadStringLiteral("the name of a setting");
             Expect("=");
-            return new SetProperty(name, Quoted("its value"));
+            return new SetProperty(name, ReadStringLiteral("its value"));
         }
 
         if (TryTake("UNSET"))
         {
-            return new SetProperty(Quoted("the name of a setting"), null);
+            return new SetProperty(ReadStringLiteral("the name of a setting"), null);
         }
 
         if (TryTake("DEFINE"))
         {
-            var name = Variable();
+            var name = ReadVariableName();
             Expect("=");
-            return new DefineVariable(name, Quoted("the value of the variable"));
+            return new DefineVariable(name, ReadStringLiteral("the value of the variable"));
         }
 
         if (TryTake("UNDEFINE"))
         {
-            return new DefineVariable(Variable(), null);
+            return new DefineVariable(ReadVariableName(), null);
         }
 
         if (Current.Is("RUN"))
@@ -59,24 +59,24 @@ internal sealed partial class Parser
         return null;
     }
 
-    private AlterSystem AlterSystem()
+    private AlterSystem ReadAlterSystem()
     {
-        var name = Quoted("the name of a setting");
+        var name = ReadStringLiteral("the name of a setting");
         Expect("=");
-        return new AlterSystem(name, Quoted("its value"));
+        return new AlterSystem(name, ReadStringLiteral("its value"));
     }
 
-    private string? QueryOrAll() => TryTake("ALL") ? null : Name("the id of a query or ALL");
+    private string? ReadQueryIdOrAll() => TryTake("ALL") ? null : ReadName("the id of a query or ALL");
 
     /// <summary>Reads the name of a variable, which keeps its case.</summary>
-    private string Variable()
+    private string ReadVariableName()
     {
         var start = Current.Start;
-        Name("the name of a variable");
-        return TextFrom(start);
+        ReadName("the name of a variable");
+        return GetTextFrom(start);
     }
 
-    private string Quoted(string what)
+    private string ReadStringLiteral(string what)
     {
         if (Current.Kind != TokenKind.Text)
         {

@@ -4,32 +4,32 @@ namespace Milena.Sql.Parsing;
 internal sealed partial class Parser
 {
     /// <returns>Null if the next statement is of another kind.</returns>
-    private Statement? ReadOnlyStatement()
+    private Statement? TryReadInspection()
     {
         if (TryTake("SHOW") || TryTake("LIST"))
         {
-            return Show();
+            return ReadShow();
         }
 
         if (TryTake("DESCRIBE"))
         {
-            return Describe();
+            return ReadDescribe();
         }
 
         if (TryTake("EXPLAIN"))
         {
-            return Explain();
+            return ReadExplain();
         }
 
         if (TryTake("PRINT"))
         {
-            return Print();
+            return ReadPrint();
         }
 
-        return TryTake("ASSERT") ? Assert() : null;
+        return TryTake("ASSERT") ? ReadAssert() : null;
     }
 
-    private ReadOnlyStatement Show()
+    private ReadOnlyStatement ReadShow()
     {
         foreach (var listed in new[] { Listed.Functions, Listed.Properties, Listed.Types, Listed.Variables })
         {
@@ -81,21 +81,21 @@ internal sealed partial class Parser
         return new ShowTopics(isAll, TryTake("EXTENDED"));
     }
 
-    private Explain Explain()
+    private Explain ReadExplain()
     {
         var isLastToken = Peek().Is(";") || Peek().Kind == TokenKind.End;
         if (IsName && isLastToken)
         {
-            return new Explain(Name(), null);
+            return new Explain(ReadName(), null);
         }
 
         var start = Current.Start;
-        var statement = Nested(Statement);
-        statement.Text = TextFrom(start);
+        var statement = ReadNested(ReadStatement);
+        statement.Text = GetTextFrom(start);
         return new Explain(null, statement);
     }
 
-    private ReadOnlyStatement Describe()
+    private ReadOnlyStatement ReadDescribe()
     {
         if (TryTake("STREAMS"))
         {
@@ -109,7 +109,7 @@ internal sealed partial class Parser
 
         if (TryTake("CONNECTOR"))
         {
-            return new DescribeConnector(Name("the name of a connector"));
+            return new DescribeConnector(ReadName("the name of a connector"));
         }
 
         // A function's name may be a keyword, and a source may be called FUNCTION.
@@ -121,25 +121,25 @@ internal sealed partial class Parser
 
         // Older versions of ksqlDB had EXTENDED before the name.
         var isExtended = isFollowedByName && TryTake("EXTENDED");
-        var name = Name("the name of a stream or table");
+        var name = ReadName("the name of a stream or table");
         return new DescribeSource(name, TryTake("EXTENDED") || isExtended);
     }
 
-    private PrintTopic Print()
+    private PrintTopic ReadPrint()
     {
-        var topic = Resource("the name of a topic");
+        var topic = ReadResourceName("the name of a topic");
         var fromBeginning = TryTake("FROM", "BEGINNING");
-        var interval = TryTake("INTERVAL") || TryTake("SAMPLE") ? WholeNumber() : 1;
+        var interval = TryTake("INTERVAL") || TryTake("SAMPLE") ? ReadInteger() : 1;
         if (interval < 1)
         {
             throw Wrong("INTERVAL has to be at least 1");
         }
 
-        int? limit = TryTake("LIMIT") ? WholeNumber() : null;
+        int? limit = TryTake("LIMIT") ? ReadInteger() : null;
         return new PrintTopic(topic, fromBeginning, interval, limit);
     }
 
-    private Statement Assert()
+    private Statement ReadAssert()
     {
         if (Current.Is("STREAM") || Current.Is("TABLE"))
         {
@@ -150,10 +150,10 @@ internal sealed partial class Parser
         if (isTombstone || Current.Is("VALUES"))
         {
             Expect("VALUES");
-            var (name, columns) = NameAndColumns();
+            var (name, columns) = ReadNameAndColumns();
             Expect(isTombstone ? "KEY" : "VALUES");
             Expect("(");
-            var values = List(Expression);
+            var values = ReadSeparated(ReadExpression);
             Expect(")");
             return new AssertValues(new InsertValues(name, columns, values), isTombstone);
         }
@@ -161,34 +161,34 @@ internal sealed partial class Parser
         var exists = !TryTake("NOT", "EXISTS");
         if (TryTake("TOPIC"))
         {
-            var topic = Resource("the name of a topic");
+            var topic = ReadResourceName("the name of a topic");
             var properties = ReadOptionalProperties();
-            return new AssertTopic(topic, exists, properties, Timeout());
+            return new AssertTopic(topic, exists, properties, ReadOptionalTimeout());
         }
 
         Expect("SCHEMA");
-        var subject = TryTake("SUBJECT") ? Resource("the name of a subject") : null;
-        var id = TryTake("ID") ? WholeNumber() : (int?)null;
+        var subject = TryTake("SUBJECT") ? ReadResourceName("the name of a subject") : null;
+        var id = TryTake("ID") ? ReadInteger() : (int?)null;
         if (subject is null && id is null)
         {
             throw Wrong($"expected SUBJECT or ID, and found {Current}");
         }
 
-        return new AssertSchema(subject, id, exists, Timeout());
+        return new AssertSchema(subject, id, exists, ReadOptionalTimeout());
     }
 
     private AssertSource ReadAssertSource()
     {
         var isTable = Take().Is("TABLE");
         var name = ReadSourceName(isTable);
-        var columns = Current.Is("(") ? Columns() : [];
+        var columns = Current.Is("(") ? ReadColumnDefinitions() : [];
         return new AssertSource(name, isTable, columns, ReadOptionalProperties());
     }
 
-    private TimeSpan? Timeout() => TryTake("TIMEOUT") ? Duration() : null;
+    private TimeSpan? ReadOptionalTimeout() => TryTake("TIMEOUT") ? ReadDuration() : null;
 
     /// <summary>Reads the name of a topic or subject, which keeps its case with or without quotes.</summary>
-    private string Resource(string what)
+    private string ReadResourceName(string what)
     {
         if (Current.Kind == TokenKind.Text)
         {
@@ -196,13 +196,13 @@ internal sealed partial class Parser
         }
 
         var token = Current;
-        var name = Name(what);
+        var name = ReadName(what);
         var isAtSeparator = Current.Is("-") || Current.Is(".");
         if (isAtSeparator && Current.Start == token.End)
         {
             throw Wrong($"{what} with '{Current.Text}' in it has to stand in quotes");
         }
 
-        return token.Kind == TokenKind.QuotedName ? name : TextFrom(token.Start);
+        return token.Kind == TokenKind.QuotedName ? name : GetTextFrom(token.Start);
     }
 }

@@ -18,8 +18,8 @@ internal sealed partial class Parser(string text, IReadOnlyDictionary<string, Sq
             }
 
             var start = parser.Current.Start;
-            var statement = parser.Statement();
-            statement.Text = parser.TextFrom(start);
+            var statement = parser.ReadStatement();
+            statement.Text = parser.GetTextFrom(start);
             statements.Add(statement);
             if (parser.Current.Kind != TokenKind.End)
             {
@@ -30,51 +30,51 @@ internal sealed partial class Parser(string text, IReadOnlyDictionary<string, Sq
         return statements;
     }
 
-    private Statement Statement()
+    private Statement ReadStatement()
     {
         if (Current.Is("SELECT") || Current.Is("WITH") || Current.Is("("))
         {
-            return Selection();
+            return ReadSelectStatement();
         }
 
         if (TryTake("CREATE"))
         {
-            return Create();
+            return ReadCreate();
         }
 
         if (TryTake("INSERT", "INTO"))
         {
-            return Insert();
+            return ReadInsert();
         }
 
         if (TryTake("DROP"))
         {
-            return Drop();
+            return ReadDrop();
         }
 
         if (TryTake("ALTER"))
         {
-            return TryTake("SYSTEM") ? AlterSystem() : Alter();
+            return TryTake("SYSTEM") ? ReadAlterSystem() : ReadAlterSource();
         }
 
-        return ReadOnlyStatement() ?? Control() ?? throw Wrong($"expected a statement such as CREATE or SELECT, and found {Current}");
+        return TryReadInspection() ?? TryReadControlStatement() ?? throw Wrong($"expected a statement such as CREATE or SELECT, and found {Current}");
     }
 
-    private Statement Create()
+    private Statement ReadCreate()
     {
         var orReplace = TryTake("OR", "REPLACE");
         if (TryTake("TYPE"))
         {
             var ifMissing = TryTake("IF", "NOT", "EXISTS");
-            var typeName = Name("the name of a type");
+            var typeName = ReadName("the name of a type");
             Expect("AS");
-            return new CreateType(typeName, ifMissing, Type());
+            return new CreateType(typeName, ifMissing, ReadType());
         }
 
         var isAtConnectorKind = Current.Is("SINK") || Current.Is("SOURCE");
         if (isAtConnectorKind && Peek().Is("CONNECTOR"))
         {
-            return CreateConnector();
+            return ReadCreateConnector();
         }
 
         var isReadOnly = TryTake("SOURCE");
@@ -86,7 +86,7 @@ internal sealed partial class Parser(string text, IReadOnlyDictionary<string, Sq
 
         var ifNotExists = TryTake("IF", "NOT", "EXISTS");
         var name = ReadSourceName(isTable);
-        var columns = Current.Is("(") ? Columns() : [];
+        var columns = Current.Is("(") ? ReadColumnDefinitions() : [];
         var properties = ReadOptionalProperties();
         if (!TryTake("AS"))
         {
@@ -99,25 +99,25 @@ internal sealed partial class Parser(string text, IReadOnlyDictionary<string, Sq
         }
 
         var kind = isTable ? "TABLE" : "STREAM";
-        var query = EndlessQuery($"CREATE {kind} AS SELECT");
+        var query = ReadPersistentQuery($"CREATE {kind} AS SELECT");
         return new CreateAs(name, isTable, orReplace, ifNotExists, properties, query);
     }
 
-    private string ReadSourceName(bool isTable) => Name(isTable ? "the name of a table" : "the name of a stream");
+    private string ReadSourceName(bool isTable) => ReadName(isTable ? "the name of a table" : "the name of a stream");
 
-    private Dictionary<string, object?> ReadOptionalProperties() => TryTake("WITH") ? Properties() : [];
+    private Dictionary<string, object?> ReadOptionalProperties() => TryTake("WITH") ? ReadProperties() : [];
 
-    private CreateConnector CreateConnector()
+    private CreateConnector ReadCreateConnector()
     {
         var isSource = Take().Is("SOURCE");
         Expect("CONNECTOR");
         var ifMissing = TryTake("IF", "NOT", "EXISTS");
-        var name = Name("the name of a connector");
+        var name = ReadName("the name of a connector");
         Expect("WITH");
-        return new CreateConnector(name, isSource, ifMissing, Properties());
+        return new CreateConnector(name, isSource, ifMissing, ReadProperties());
     }
 
-    private AlterSource Alter()
+    private AlterSource ReadAlterSource()
     {
         var isTable = !TryTake("STREAM");
         if (isTable)
@@ -125,29 +125,29 @@ internal sealed partial class Parser(string text, IReadOnlyDictionary<string, Sq
             Expect("TABLE");
         }
 
-        var name = Name("the name of a stream or table");
-        return new AlterSource(name, isTable, List(ReadAddColumn));
+        var name = ReadName("the name of a stream or table");
+        return new AlterSource(name, isTable, ReadSeparated(ReadAddColumn));
     }
 
     private (string Name, SqlType Type) ReadAddColumn()
     {
         Expect("ADD");
         TryTake("COLUMN");
-        return (Name("the name of a column"), Type());
+        return (ReadName("the name of a column"), ReadType());
     }
 
-    private List<ColumnDefinition> Columns()
+    private List<ColumnDefinition> ReadColumnDefinitions()
     {
         Expect("(");
-        var columns = List(ReadColumnDefinition);
+        var columns = ReadSeparated(ReadColumnDefinition);
         Expect(")");
         return columns;
     }
 
     private ColumnDefinition ReadColumnDefinition()
     {
-        var name = Name("the name of a column");
-        var type = Type();
+        var name = ReadName("the name of a column");
+        var type = ReadType();
         if (TryTake("PRIMARY"))
         {
             Expect("KEY");
@@ -174,44 +174,44 @@ internal sealed partial class Parser(string text, IReadOnlyDictionary<string, Sq
         return new ColumnDefinition(name, type, ColumnKind.Value, null);
     }
 
-    private Statement Insert()
+    private Statement ReadInsert()
     {
-        var (name, columns) = NameAndColumns();
+        var (name, columns) = ReadNameAndColumns();
         if (TryTake("VALUES", "("))
         {
-            var values = List(Expression);
+            var values = ReadSeparated(ReadExpression);
             Expect(")");
             if (Current.Is(","))
             {
-                throw Rejected(UnsupportedSql.SeveralRows);
+                throw CreateErrorAtCurrentToken(UnsupportedSql.SeveralRows);
             }
 
             return new InsertValues(name, columns, values);
         }
 
         var properties = ReadOptionalProperties();
-        return new InsertInto(name, properties, EndlessQuery("INSERT INTO"));
+        return new InsertInto(name, properties, ReadPersistentQuery("INSERT INTO"));
     }
 
-    private (string Name, List<string> Columns) NameAndColumns()
+    private (string Name, List<string> Columns) ReadNameAndColumns()
     {
-        var name = Name("the name of a stream or table");
+        var name = ReadName("the name of a stream or table");
         var columns = new List<string>();
         if (TryTake("("))
         {
-            columns = List(() => Name("the name of a column"));
+            columns = ReadSeparated(() => ReadName("the name of a column"));
             Expect(")");
         }
 
         return (name, columns);
     }
 
-    private Statement Drop()
+    private Statement ReadDrop()
     {
         if (TryTake("CONNECTOR"))
         {
             var mayBeMissing = TryTake("IF", "EXISTS");
-            return new DropConnector(Name("the name of a connector"), mayBeMissing);
+            return new DropConnector(ReadName("the name of a connector"), mayBeMissing);
         }
 
         var isType = TryTake("TYPE");
@@ -222,7 +222,7 @@ internal sealed partial class Parser(string text, IReadOnlyDictionary<string, Sq
         }
 
         var ifExists = TryTake("IF", "EXISTS");
-        var name = Name();
+        var name = ReadName();
         if (isType)
         {
             return new DropType(name, ifExists);

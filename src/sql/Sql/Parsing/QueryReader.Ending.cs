@@ -6,36 +6,36 @@ internal partial class QueryReader
     /// <summary>Each source passes its rows to the next, so longer chains would overflow the stack.</summary>
     private const int MaxSources = 1000;
 
-    private bool _mayEnd;
-    private int _sources;
-    private string? _ending;
+    private bool _allowsPullSyntax;
+    private int _sourceCount;
+    private string? _lastPullOnlyClause;
 
     /// <summary>A SELECT as a statement of its own.</summary>
-    protected Select Selection()
+    protected Select ReadSelectStatement()
     {
-        _mayEnd = true;
-        _ending = null;
-        _sources = 0;
-        var expression = QueryExpression();
-        _mayEnd = false;
+        _allowsPullSyntax = true;
+        _lastPullOnlyClause = null;
+        _sourceCount = 0;
+        var expression = ReadQueryExpression();
+        _allowsPullSyntax = false;
         var first = expression.Branches[0].First;
         if (first.Emits is null)
         {
             return new Select(first) { Expression = expression };
         }
 
-        if (_ending is not null)
+        if (_lastPullOnlyClause is not null)
         {
-            throw OnlyEnding(_ending);
+            throw CreatePullOnlyError(_lastPullOnlyClause);
         }
 
         return new Select(first);
     }
 
     /// <summary>Reads the query of a statement that starts a persistent query.</summary>
-    protected Query EndlessQuery(string statement)
+    protected Query ReadPersistentQuery(string statement)
     {
-        var query = Query();
+        var query = ReadQuery();
         if (query.Limit is not null)
         {
             throw new SqlException($"The query of {statement} has no end, so it takes no LIMIT.");
@@ -47,7 +47,7 @@ internal partial class QueryReader
     protected override QueryExpression ReadSubQuery()
     {
         RequirePullQuery("a query within another");
-        var query = Nested(QueryExpression);
+        var query = ReadNested(ReadQueryExpression);
         if (query.Branches.Any(branch => branch.First.Emits is not null))
         {
             throw Wrong("a query within another ends, and has no EMIT");
@@ -58,28 +58,28 @@ internal partial class QueryReader
 
     protected override void RequirePullQuery(string what)
     {
-        if (!_mayEnd)
+        if (!_allowsPullSyntax)
         {
-            throw OnlyEnding(what);
+            throw CreatePullOnlyError(what);
         }
 
-        _ending = what;
+        _lastPullOnlyClause = what;
     }
 
-    private SqlException OnlyEnding(string clause) =>
-        Rejected($"{clause} works in SELECT and CREATE … AS, but not here.{UnsupportedSql.ForEndlessQuery(clause)}", SqlError.FeatureNotSupported);
+    private SqlException CreatePullOnlyError(string clause) =>
+        CreateErrorAtCurrentToken($"{clause} works in SELECT and CREATE … AS, but not here.{UnsupportedSql.ForEndlessQuery(clause)}", SqlError.FeatureNotSupported);
 
-    private QueryExpression QueryExpression()
+    private QueryExpression ReadQueryExpression()
     {
-        var with = TryTake("WITH") ? List(NamedQuery) : [];
-        var branches = new List<QueryBranch> { Intersection(SetOperator.UnionAll) };
+        var with = TryTake("WITH") ? ReadSeparated(ReadNamedQuery) : [];
+        var branches = new List<QueryBranch> { ReadIntersection(SetOperator.UnionAll) };
         while (Current.Is("UNION") || Current.Is("EXCEPT"))
         {
             var setOperator = ReadUnionOrExcept(branches);
-            branches.Add(Intersection(setOperator));
+            branches.Add(ReadIntersection(setOperator));
         }
 
-        var limit = LastSelect(branches)?.Limit;
+        var limit = FindLastSelect(branches)?.Limit;
         int? offset = null;
         var orderBy = new List<Ordering>();
         if (TryTake("ORDER", "BY"))
@@ -90,7 +90,7 @@ internal partial class QueryReader
                 throw Wrong("ORDER BY stands before LIMIT");
             }
 
-            orderBy = List(Ordering);
+            orderBy = ReadSeparated(ReadOrdering);
         }
 
         // LIMIT and OFFSET may come in either order.
@@ -98,12 +98,12 @@ internal partial class QueryReader
         {
             if (limit is null && TryTake("LIMIT"))
             {
-                limit = WholeNumber();
+                limit = ReadInteger();
             }
             else if (offset is null && TryTake("OFFSET"))
             {
                 RequirePullQuery("OFFSET");
-                offset = WholeNumber();
+                offset = ReadInteger();
                 TryTake("ROWS");
             }
             else
@@ -112,9 +112,9 @@ internal partial class QueryReader
             }
         }
 
-        if (Current.Is("EMIT") && _ending is not null)
+        if (Current.Is("EMIT") && _lastPullOnlyClause is not null)
         {
-            throw OnlyEnding(_ending);
+            throw CreatePullOnlyError(_lastPullOnlyClause);
         }
 
         return new QueryExpression(with, branches, orderBy, limit, offset);
@@ -123,7 +123,7 @@ internal partial class QueryReader
     private SetOperator ReadUnionOrExcept(IReadOnlyList<QueryBranch> before)
     {
         var isUnion = Current.Is("UNION");
-        var isDistinct = BeginNext(before);
+        var isDistinct = TakeSetOperator(before);
         if (!isUnion)
         {
             return SetOperator.Except;
@@ -135,18 +135,18 @@ internal partial class QueryReader
 
     private void CountSource()
     {
-        if (_sources >= MaxSources)
+        if (_sourceCount >= MaxSources)
         {
             throw Wrong($"a statement reads more than {MaxSources} streams, tables and queries");
         }
 
-        _sources++;
+        _sourceCount++;
     }
 
-    private (string Name, QueryExpression Query) NamedQuery()
+    private (string Name, QueryExpression Query) ReadNamedQuery()
     {
         RequirePullQuery("WITH");
-        var name = Name("the name of a query");
+        var name = ReadName("the name of a query");
         Expect("AS", "(");
         var query = ReadSubQuery();
         Expect(")");
@@ -154,7 +154,7 @@ internal partial class QueryReader
     }
 
     /// <summary>The last SELECT, which has consumed the LIMIT of the whole query; null if the query ends with a parenthesis.</summary>
-    private static Query? LastSelect(IReadOnlyList<QueryBranch> branches)
+    private static Query? FindLastSelect(IReadOnlyList<QueryBranch> branches)
     {
         var last = branches[^1];
         if (last.Nested?.Branches is [.., { Operator: SetOperator.Intersect } lastOperand])
@@ -166,13 +166,13 @@ internal partial class QueryReader
     }
 
     /// <summary>INTERSECT binds more tightly than UNION and EXCEPT.</summary>
-    private QueryBranch Intersection(SetOperator joinedBy)
+    private QueryBranch ReadIntersection(SetOperator joinedBy)
     {
-        var branches = new List<QueryBranch> { Branch(joinedBy) };
+        var branches = new List<QueryBranch> { ReadBranch(joinedBy) };
         while (Current.Is("INTERSECT"))
         {
-            BeginNext(branches);
-            branches.Add(Branch(SetOperator.Intersect));
+            TakeSetOperator(branches);
+            branches.Add(ReadBranch(SetOperator.Intersect));
         }
 
         if (branches.Count == 1)
@@ -186,10 +186,10 @@ internal partial class QueryReader
 
     /// <summary>Reads the set operator that follows the given branches.</summary>
     /// <returns>Whether DISTINCT came with it.</returns>
-    private bool BeginNext(IReadOnlyList<QueryBranch> before)
+    private bool TakeSetOperator(IReadOnlyList<QueryBranch> before)
     {
         RequirePullQuery(Current.Text);
-        if (LastSelect(before) is { Limit: not null })
+        if (FindLastSelect(before) is { Limit: not null })
         {
             throw Wrong($"LIMIT stands behind the last SELECT of {Current.Text}; one of a single SELECT needs parentheses around it");
         }
@@ -198,11 +198,11 @@ internal partial class QueryReader
         return TryTake("DISTINCT");
     }
 
-    private QueryBranch Branch(SetOperator joinedBy)
+    private QueryBranch ReadBranch(SetOperator joinedBy)
     {
         if (!TryTake("("))
         {
-            return new QueryBranch(joinedBy, Query(), null);
+            return new QueryBranch(joinedBy, ReadQuery(), null);
         }
 
         var nested = ReadSubQuery();
@@ -210,9 +210,9 @@ internal partial class QueryReader
         return new QueryBranch(joinedBy, null, nested);
     }
 
-    private Ordering Ordering()
+    private Ordering ReadOrdering()
     {
-        var value = Expression();
+        var value = ReadExpression();
         var isDescending = TryTake("DESC");
         TryTake("ASC");
         bool? nullsFirst = null;
@@ -231,7 +231,7 @@ internal partial class QueryReader
     private static bool IsSetOperator(Token token) => token.Is("UNION") || token.Is("INTERSECT") || token.Is("EXCEPT");
 
     /// <summary>Whether the next token is an alias for a source, and not a keyword that continues the query.</summary>
-    private bool IsOtherName => IsName && !IsAtUnreservedKeyword;
+    private bool IsAtSourceAlias => IsName && !IsAtUnreservedKeyword;
 
     /// <summary>These words are not reserved, so most of them are keywords only before certain tokens.</summary>
     private bool IsAtUnreservedKeyword => Current.Kind == TokenKind.Word && Current.Text switch

@@ -3,11 +3,11 @@ namespace Milena.Sql.Parsing;
 /// <summary>Reads a SELECT with all its clauses.</summary>
 internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlType> types) : ExpressionReader(text, types)
 {
-    protected Query Query()
+    protected Query ReadQuery()
     {
-        if (!_mayEnd)
+        if (!_allowsPullSyntax)
         {
-            _sources = 0;
+            _sourceCount = 0;
             if (Current.Is("WITH"))
             {
                 RequirePullQuery("WITH");
@@ -26,34 +26,34 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
             RequirePullQuery("SELECT DISTINCT");
         }
 
-        var items = List(Item);
+        var items = ReadSeparated(ReadSelectItem);
         if (Current.Is(";") || Current.Kind == TokenKind.End)
         {
-            throw Rejected(UnsupportedSql.WithoutFrom);
+            throw CreateErrorAtCurrentToken(UnsupportedSql.WithoutFrom);
         }
 
         Expect("FROM");
-        var from = Source();
+        var from = ReadSource();
         var joins = new List<JoinClause>();
-        while (JoinKind() is { } kind)
+        while (TryReadJoinKind() is { } kind)
         {
-            joins.Add(Join(kind));
+            joins.Add(ReadJoin(kind));
         }
 
-        var window = TryTake("WINDOW") ? Window() : null;
-        var where = TryTake("WHERE") ? Expression() : null;
-        var groupBy = TryTake("GROUP", "BY") ? Group("GROUP BY") : [];
-        var partitionBy = TryTake("PARTITION", "BY") ? Group("PARTITION BY") : [];
-        var having = TryTake("HAVING") ? Expression() : null;
+        var window = TryTake("WINDOW") ? ReadWindow() : null;
+        var where = TryTake("WHERE") ? ReadExpression() : null;
+        var groupBy = TryTake("GROUP", "BY") ? ReadKeyExpressions("GROUP BY") : [];
+        var partitionBy = TryTake("PARTITION", "BY") ? ReadKeyExpressions("PARTITION BY") : [];
+        var having = TryTake("HAVING") ? ReadExpression() : null;
         var emits = TryTake("EMIT") ? Take().Text : null;
         if (emits is not (null or "CHANGES" or "FINAL"))
         {
             throw Wrong($"expected CHANGES or FINAL behind EMIT, and found '{emits}'");
         }
 
-        var limit = TryTake("LIMIT") ? WholeNumber() : (int?)null;
+        var limit = TryTake("LIMIT") ? ReadInteger() : (int?)null;
         var isAtPullOnlyClause = Current.Is("ORDER") || IsSetOperator(Current) || Current.Is("OFFSET");
-        if (!_mayEnd && isAtPullOnlyClause)
+        if (!_allowsPullSyntax && isAtPullOnlyClause)
         {
             RequirePullQuery(Current.Text);
         }
@@ -61,7 +61,7 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
         return new Query(items, from, joins, window, where, groupBy, partitionBy, having, emits, limit) { IsDistinct = isDistinct };
     }
 
-    private SelectItem Item()
+    private SelectItem ReadSelectItem()
     {
         if (TryTake("*"))
         {
@@ -70,23 +70,23 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
 
         if (IsName && Peek().Is(".") && Peek(2).Is("*"))
         {
-            var source = Name();
+            var source = ReadName();
             Expect(".", "*");
             return new SelectItem(null, null, IsAll: true, source);
         }
 
-        var value = Expression();
+        var value = ReadExpression();
         if (TryTake("->", "*"))
         {
             return new SelectItem(value, null, IsAll: true, null);
         }
 
         var hasAlias = TryTake("AS") || IsName;
-        var alias = hasAlias ? Name("the name of a column") : null;
+        var alias = hasAlias ? ReadName("the name of a column") : null;
         return new SelectItem(value, alias, IsAll: false, null);
     }
 
-    private SourceReference Source()
+    private SourceReference ReadSource()
     {
         CountSource();
         QueryExpression? query = null;
@@ -98,16 +98,16 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
         }
         else
         {
-            name = Name("the name of a stream or table");
+            name = ReadName("the name of a stream or table");
         }
 
-        var hasAlias = TryTake("AS") || IsOtherName;
-        var alias = hasAlias ? Name("another name") : null;
+        var hasAlias = TryTake("AS") || IsAtSourceAlias;
+        var alias = hasAlias ? ReadName("another name") : null;
         return new SourceReference(name, alias) { Query = query };
     }
 
     /// <returns>Null where no join follows.</returns>
-    private string? JoinKind()
+    private string? TryReadJoinKind()
     {
         if (TryTake("JOIN") || TryTake("INNER", "JOIN"))
         {
@@ -131,9 +131,9 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
         return null;
     }
 
-    private JoinClause Join(string kind)
+    private JoinClause ReadJoin(string kind)
     {
-        var source = Source();
+        var source = ReadSource();
         TimeSpan? before = null, after = null, grace = null;
         if (kind == "CROSS")
         {
@@ -144,30 +144,30 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
         {
             if (TryTake("("))
             {
-                before = Duration();
+                before = ReadDuration();
                 Expect(",");
-                after = Duration();
+                after = ReadDuration();
                 Expect(")");
             }
             else
             {
-                before = Duration();
+                before = ReadDuration();
                 after = before;
             }
 
-            grace = TryTake("GRACE", "PERIOD") ? Duration() : null;
+            grace = TryTake("GRACE", "PERIOD") ? ReadDuration() : null;
         }
 
         Expect("ON");
-        return new JoinClause(kind, source, before, after, grace, Expression());
+        return new JoinClause(kind, source, before, after, grace, ReadExpression());
     }
 
-    private WindowClause Window()
+    private WindowClause ReadWindow()
     {
         if (!Peek().Is("("))
         {
             // A window may have a name, which is ignored.
-            Name("TUMBLING, HOPPING or SESSION");
+            ReadName("TUMBLING, HOPPING or SESSION");
         }
 
         var kind = Take().Text;
@@ -177,34 +177,34 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
         {
             case "TUMBLING":
                 Expect("SIZE");
-                size = Duration();
+                size = ReadDuration();
                 advance = size;
                 break;
             case "HOPPING":
                 Expect("SIZE");
-                size = Duration();
+                size = ReadDuration();
                 Expect(",", "ADVANCE", "BY");
-                advance = Duration();
+                advance = ReadDuration();
                 break;
             case "SESSION":
-                size = Duration();
+                size = ReadDuration();
                 advance = size;
                 break;
             default:
                 throw Wrong($"expected TUMBLING, HOPPING or SESSION, and found '{kind}'");
         }
 
-        var retention = TryTake(",", "RETENTION") ? Duration() : (TimeSpan?)null;
-        var grace = TryTake(",", "GRACE", "PERIOD") ? Duration() : (TimeSpan?)null;
+        var retention = TryTake(",", "RETENTION") ? ReadDuration() : (TimeSpan?)null;
+        var grace = TryTake(",", "GRACE", "PERIOD") ? ReadDuration() : (TimeSpan?)null;
         Expect(")");
         return new WindowClause(kind, size, advance, retention, grace);
     }
 
-    private List<Expression> Group(string clause)
+    private List<Expression> ReadKeyExpressions(string clause)
     {
-        if (!Current.Is("(") || !IsWholeGroup())
+        if (!Current.Is("(") || !IsAtParenthesizedList())
         {
-            return List(Expression);
+            return ReadSeparated(ReadExpression);
         }
 
         Take();
@@ -213,13 +213,13 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
             throw Wrong($"{clause} has nothing in its parentheses");
         }
 
-        var group = List(Expression);
+        var group = ReadSeparated(ReadExpression);
         Expect(")");
         return group;
     }
 
     /// <summary>Whether the parentheses hold the whole list, and not the beginning of an expression.</summary>
-    private bool IsWholeGroup()
+    private bool IsAtParenthesizedList()
     {
         var ahead = 0;
         var depth = 0;

@@ -6,7 +6,7 @@ namespace Milena.Sql.Parsing;
 /// <param name="types">The user-defined types.</param>
 internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types) : TokenReader(text, Lexer.Read(text))
 {
-    private static readonly HashSet<string> Reserved =
+    private static readonly HashSet<string> ReservedWords =
     [
         "ALL", "AND", "AS", "AT", "BEGINNING", "BETWEEN", "BY", "CASE", "CAST", "CONNECTOR", "CONNECTORS", "CREATE", "DELETE", "DESCRIBE",
         "DISTINCT", "DROP", "ELSE", "END", "EXISTS", "FALSE", "FROM", "FULL", "GROUP", "HAVING", "IN", "INNER", "INSERT", "INTO", "IS", "JOIN",
@@ -16,24 +16,24 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types) :
     ];
 
     /// <summary>The error at the current token. If the token belongs to unsupported SQL, the error says that instead.</summary>
-    protected override SqlException Wrong(string problem) => Rejected(UnsupportedSql.At(Tokens, At) ?? $"{problem}.");
+    protected override SqlException Wrong(string problem) => CreateErrorAtCurrentToken(UnsupportedSql.ExplainFailureAt(Tokens, At) ?? $"{problem}.");
 
-    protected SqlException Rejected(string message, string? state = null)
+    protected SqlException CreateErrorAtCurrentToken(string message, string? state = null)
     {
-        var (line, column) = Lexer.PlaceOf(Text, Current.Start);
+        var (line, column) = Lexer.GetLineAndColumn(Text, Current.Start);
         return new SqlException($"line {line}, column {column}: {message}") { State = state, Position = Current.Start + 1 };
     }
 
-    protected string Name(string what = "a name")
+    protected string ReadName(string what = "a name")
     {
         if (IsName)
         {
             return Take().Text;
         }
 
-        if (Current.Kind == TokenKind.Word && UnsupportedSql.At(Tokens, At) is null)
+        if (Current.Kind == TokenKind.Word && UnsupportedSql.ExplainFailureAt(Tokens, At) is null)
         {
-            throw Rejected($"{Current} is a word of the language; as {what} it needs back-ticks.", SqlError.ReservedName);
+            throw CreateErrorAtCurrentToken($"{Current} is a word of the language; as {what} it needs back-ticks.", SqlError.ReservedName);
         }
 
         throw Wrong($"expected {what}, and found {Current}");
@@ -42,11 +42,11 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types) :
     protected bool IsName => Current.Kind switch
     {
         TokenKind.QuotedName => true,
-        TokenKind.Word => !Reserved.Contains(Current.Text),
+        TokenKind.Word => !ReservedWords.Contains(Current.Text),
         _ => false,
     };
 
-    protected int WholeNumber()
+    protected int ReadInteger()
     {
         if (Current.Kind != TokenKind.Integer || !int.TryParse(Current.Text, CultureInfo.InvariantCulture, out var number))
         {
@@ -57,9 +57,9 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types) :
         return number;
     }
 
-    protected SqlType Type() => Nested(() =>
+    protected SqlType ReadType() => ReadNested(() =>
     {
-        var type = TypeWithoutSuffix();
+        var type = ReadTypeWithoutSuffix();
         for (var depth = 1; Current.Is("ARRAY"); depth++)
         {
             if (depth > MaxDepth)
@@ -74,9 +74,9 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types) :
         return type;
     });
 
-    protected TimeSpan Duration()
+    protected TimeSpan ReadDuration()
     {
-        var number = WholeNumber();
+        var number = ReadInteger();
         var unit = Take();
         return unit.Text.TrimEnd('S') switch
         {
@@ -89,7 +89,7 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types) :
         };
     }
 
-    protected object? LiteralValue()
+    protected object? ReadLiteralValue()
     {
         var isNegative = TryTake("-");
         var sign = isNegative ? "-" : "";
@@ -107,46 +107,46 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types) :
         };
     }
 
-    protected Dictionary<string, object?> Properties()
+    protected Dictionary<string, object?> ReadProperties()
     {
         var properties = new Dictionary<string, object?>(StringComparer.OrdinalIgnoreCase);
         Expect("(");
         do
         {
-            var name = Current.Kind == TokenKind.Text ? Take().Text : Name("the name of a property");
+            var name = Current.Kind == TokenKind.Text ? Take().Text : ReadName("the name of a property");
             Expect("=");
-            properties[name] = LiteralValue();
+            properties[name] = ReadLiteralValue();
         }
         while (TryTake(","));
         Expect(")");
         return properties;
     }
 
-    private SqlType TypeWithoutSuffix()
+    private SqlType ReadTypeWithoutSuffix()
     {
         var name = Take();
         switch (name.Text)
         {
             case "ARRAY" when TryTake("<"):
-                var item = Type();
+                var item = ReadType();
                 Expect(">");
                 return new ArrayType(item);
             case "MAP" when TryTake("<"):
-                var key = Type();
+                var key = ReadType();
                 Expect(",");
-                var value = Type();
+                var value = ReadType();
                 Expect(">");
                 return new MapType(key, value);
             case "STRUCT" when TryTake("<>"):
                 return new StructType([]);
             case "STRUCT" when TryTake("<"):
-                var fields = Current.Is(">") ? [] : List(() => (Name("the name of a field"), Type()));
+                var fields = Current.Is(">") ? [] : ReadSeparated(() => (ReadName("the name of a field"), ReadType()));
                 Expect(">");
                 return new StructType(fields);
             case "DECIMAL" when TryTake("("):
-                var precision = WholeNumber();
+                var precision = ReadInteger();
                 Expect(",");
-                var scale = WholeNumber();
+                var scale = ReadInteger();
                 Expect(")");
                 if (scale > precision || precision <= 0)
                 {
@@ -174,7 +174,7 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types) :
             // The length is ignored.
             if (!TryTake("STRING"))
             {
-                WholeNumber();
+                ReadInteger();
             }
 
             Expect(")");

@@ -6,7 +6,7 @@ namespace Milena.Sql.Parsing;
 /// <summary>Preprocesses SQL text: splits it into statements, and substitutes variables of the form <c>${name}</c>.</summary>
 internal static partial class StatementTexts
 {
-    private const int MaxName = 260;
+    private const int MaxVariableReferenceLength = 260;
 
     /// <summary>
     /// Splits a text at its semicolons. Statements are parsed one by one, because each may need what earlier ones define. Each keeps its semicolon
@@ -20,8 +20,8 @@ internal static partial class StatementTexts
         var hasContent = false;
         for (var position = 0; position < text.Length;)
         {
-            var end = EndOfPart(text, position);
-            hasContent |= !char.IsWhiteSpace(text[position]) && text[position] != ';' && !IsComment(text, position);
+            var end = FindEndOfPart(text, position);
+            hasContent |= !char.IsWhiteSpace(text[position]) && text[position] != ';' && !IsCommentStart(text, position);
             if (text[position] == ';')
             {
                 if (hasContent)
@@ -57,19 +57,19 @@ internal static partial class StatementTexts
             return text;
         }
 
-        Reserved(text);
+        ReserveCopies(text);
         var result = new StringBuilder(text.Length);
         for (var position = 0; position < text.Length;)
         {
-            var end = EndOfPart(text, position);
+            var end = FindEndOfPart(text, position);
             if (text[position] is '\'' or '"' or '`')
             {
                 result.Append(SubstituteInQuotes(text[position..end], variables));
             }
             else if (MatchVariableAt(text, position) is { } match)
             {
-                var value = TokenOf(match.Groups[1].Value, variables);
-                Reserved(value);
+                var value = GetSingleTokenValue(match.Groups[1].Value, variables);
+                ReserveCopies(value);
                 result.Append(value);
                 end = position + match.Length;
             }
@@ -94,7 +94,7 @@ internal static partial class StatementTexts
                 return match.Value;
             }
 
-            Reserved(value);
+            ReserveCopies(value);
             return value.Replace(quote, quote + quote, StringComparison.Ordinal);
         });
     }
@@ -106,17 +106,17 @@ internal static partial class StatementTexts
             return null;
         }
 
-        var match = Variable().Match(text, position, Math.Min(text.Length - position, MaxName));
+        var match = Variable().Match(text, position, Math.Min(text.Length - position, MaxVariableReferenceLength));
         return match.Success && match.Index == position ? match : null;
     }
 
     /// <summary>Reserves the copies of a part of the result. A variable can be used any number of times.</summary>
-    private static void Reserved(string part) => StatementBudget.Step(4 * Sizes.Of(part));
+    private static void ReserveCopies(string part) => StatementBudget.Step(4 * Sizes.Of(part));
 
     /// <summary>
     /// The value of a variable outside quotes. It must be a single name, string, number or word, so that a variable cannot inject clauses.
     /// </summary>
-    private static string TokenOf(string name, IReadOnlyDictionary<string, string> variables)
+    private static string GetSingleTokenValue(string name, IReadOnlyDictionary<string, string> variables)
     {
         if (!variables.TryGetValue(name, out var value))
         {
@@ -133,7 +133,7 @@ internal static partial class StatementTexts
     }
 
     /// <summary>The end of the comment or quoted text that starts here; otherwise the position after this character.</summary>
-    private static int EndOfPart(string text, int position)
+    private static int FindEndOfPart(string text, int position)
     {
         if (text[position] is '\'' or '"' or '`')
         {
@@ -142,7 +142,7 @@ internal static partial class StatementTexts
             return end < 0 ? text.Length : end + 1;
         }
 
-        if (IsComment(text, position))
+        if (IsCommentStart(text, position))
         {
             var close = text[position] == '-' ? "\n" : "*/";
             var end = text.IndexOf(close, position + 2, StringComparison.Ordinal);
@@ -152,7 +152,7 @@ internal static partial class StatementTexts
         return position + 1;
     }
 
-    private static bool IsComment(string text, int position) =>
+    private static bool IsCommentStart(string text, int position) =>
         text.AsSpan(position) is ['-', '-', ..] or ['/', '*', ..];
 
     [GeneratedRegex(@"\$\{([A-Za-z_][A-Za-z0-9_@]{0,255})\}")]

@@ -21,7 +21,7 @@ internal abstract class TokenReader(string text, List<Token> tokens)
 
     protected Token Peek(int ahead = 1) => tokens[Math.Min(At + ahead, tokens.Count - 1)];
 
-    protected string TextFrom(int start)
+    protected string GetTextFrom(int start)
     {
         StatementBudget.Step(2L * (Before.End - start));
         return text[start..Before.End];
@@ -64,7 +64,7 @@ internal abstract class TokenReader(string text, List<Token> tokens)
     /// <summary>The error at the current token.</summary>
     protected abstract SqlException Wrong(string problem);
 
-    protected List<T> List<T>(Func<T> read, string separator = ",")
+    protected List<T> ReadSeparated<T>(Func<T> read, string separator = ",")
     {
         var items = new List<T> { read() };
         while (TryTake(separator))
@@ -76,7 +76,7 @@ internal abstract class TokenReader(string text, List<Token> tokens)
     }
 
     /// <summary>Reads a construct that can be nested, and limits the depth.</summary>
-    protected T Nested<T>(Func<T> read)
+    protected T ReadNested<T>(Func<T> read)
     {
         _depth++;
         if (_depth > MaxDepth)

@@ -7,17 +7,17 @@ namespace Milena.Sql.Parsing;
 /// </remarks>
 internal static class UnsupportedSql
 {
-    private const string Join = "SELECT o.id, c.city FROM orders o JOIN customers c ON o.customer = c.name";
-    private const string Inner = "CREATE STREAM large AS SELECT * FROM orders WHERE amount > 100";
-    private const string Totals = "SELECT customer, SUM(amount) AS total FROM orders GROUP BY customer";
-    private const string Hourly =
+    private const string JoinExample = "SELECT o.id, c.city FROM orders o JOIN customers c ON o.customer = c.name";
+    private const string DerivedStreamExample = "CREATE STREAM large AS SELECT * FROM orders WHERE amount > 100";
+    private const string TotalsExample = "SELECT customer, SUM(amount) AS total FROM orders GROUP BY customer";
+    private const string WindowExample =
         "SELECT customer, WINDOWSTART AS since, SUM(amount) AS total FROM orders WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY customer";
-    private const string Part = "CAST(FORMAT_TIMESTAMP(ts, 'H') AS INT)";
-    private const string Parts = "Format the time with a pattern: yyyy, M, d, H, m or s.";
-    private const string Explode = "SELECT id, EXPLODE(tags) AS tag FROM orders";
-    private const string Insert = "INSERT INTO customers (name, city) VALUES ('Ann', 'Oslo')";
-    private const string Now = "FROM_UNIXTIME(UNIX_TIMESTAMP())";
-    private const string Subtotals = Totals + " UNION ALL SELECT 'all', SUM(amount) FROM orders";
+    private const string TimePartExample = "CAST(FORMAT_TIMESTAMP(ts, 'H') AS INT)";
+    private const string TimePartHint = "Format the time with a pattern: yyyy, M, d, H, m or s.";
+    private const string ExplodeExample = "SELECT id, EXPLODE(tags) AS tag FROM orders";
+    private const string InsertExample = "INSERT INTO customers (name, city) VALUES ('Ann', 'Oslo')";
+    private const string NowExample = "FROM_UNIXTIME(UNIX_TIMESTAMP())";
+    private const string SubtotalsExample = TotalsExample + " UNION ALL SELECT 'all', SUM(amount) FROM orders";
 
     /// <summary>The first construct that matches wins.</summary>
     private static readonly Construct[] Constructs =
@@ -27,13 +27,13 @@ internal static class UnsupportedSql
             "SELECT customer, LATEST_BY_OFFSET(amount) AS newest FROM orders GROUP BY customer"),
         new("OVER", [") OVER *"],
             "It works on PostgreSQL's port, in a materialized view, and with EMIT CHANGES. Here, group the rows, and join the groups to them.",
-            Totals),
+            TotalsExample),
         new("FILTER (WHERE …)", ["FILTER ( WHERE"], "Put the condition into the aggregate function.", "COUNT(CASE WHEN amount > 100 THEN 1 END)"),
         new("PIVOT", ["PIVOT ("], "Give each column its condition.", "SUM(CASE WHEN customer = 'Ann' THEN amount END)"),
         new("WITHIN GROUP", [") WITHIN GROUP"], "Collect the values, and sort them.", "ARRAY_SORT(COLLECT_LIST(amount))"),
-        new("INTERVAL", ["SIZE|WITHIN|PERIOD INTERVAL"], "A duration is a number and a unit.", Hourly),
+        new("INTERVAL", ["SIZE|WITHIN|PERIOD INTERVAL"], "A duration is a number and a unit.", WindowExample),
         new("INTERVAL", ["INTERVAL '|0"], "Use TIMESTAMPADD or TIMESTAMPSUB, with units up to DAYS.", "TIMESTAMPSUB(HOURS, 1, ts)"),
-        new("EXTRACT", ["EXTRACT ( _ FROM"], Parts, Part),
+        new("EXTRACT", ["EXTRACT ( _ FROM"], TimePartHint, TimePartExample),
         new("AT TIME ZONE", ["AT TIME ZONE"], "", "CONVERT_TZ(ts, 'UTC', 'Europe/Berlin')"),
         new("ILIKE", ["ILIKE *"], "Compare in lower case.", "LCASE(customer) LIKE 'a%'"),
         new("An operator for regular expressions", ["~|!~", "REGEXP|RLIKE '", "SIMILAR TO"], "", "REGEXP_EXTRACT('^A', customer) IS NOT NULL"),
@@ -51,24 +51,24 @@ internal static class UnsupportedSql
         new("TOP", ["TOP 0"], "", "SELECT id FROM orders LIMIT 1"),
         new("FETCH", ["FETCH FIRST|NEXT"], "", "SELECT id FROM orders LIMIT 1"),
         new("LIMIT with two numbers", ["LIMIT 0 ,"], "", "SELECT id FROM orders LIMIT 10 OFFSET 1"),
-        new("UNNEST or LATERAL", [",|JOIN UNNEST|LATERAL *", "LATERAL VIEW"], "EXPLODE makes a row of each item.", Explode),
-        new("A list of sources", ["FROM _ ,", "FROM _ _ ,", "FROM _ AS _ ,"], "Join them.", Join),
-        new("USING", ["USING ("], "Name the columns of both sides.", Join),
-        new("NATURAL JOIN", ["NATURAL JOIN _ *", "NATURAL JOIN _ _ *"], "Name the columns of both sides.", Join),
-        new("GROUPING SETS or ROLLUP", ["GROUPING SETS", "WITH ROLLUP|CUBE"], "Ask for each grouping.", Subtotals),
-        new("A window in FROM", ["TABLE ( TUMBLE|HOP|SESSION"], "", Hourly),
-        new("WITH RECURSIVE", ["WITH RECURSIVE _"], "Join once for each level.", Join),
+        new("UNNEST or LATERAL", [",|JOIN UNNEST|LATERAL *", "LATERAL VIEW"], "EXPLODE makes a row of each item.", ExplodeExample),
+        new("A list of sources", ["FROM _ ,", "FROM _ _ ,", "FROM _ AS _ ,"], "Join them.", JoinExample),
+        new("USING", ["USING ("], "Name the columns of both sides.", JoinExample),
+        new("NATURAL JOIN", ["NATURAL JOIN _ *", "NATURAL JOIN _ _ *"], "Name the columns of both sides.", JoinExample),
+        new("GROUPING SETS or ROLLUP", ["GROUPING SETS", "WITH ROLLUP|CUBE"], "Ask for each grouping.", SubtotalsExample),
+        new("A window in FROM", ["TABLE ( TUMBLE|HOP|SESSION"], "", WindowExample),
+        new("WITH RECURSIVE", ["WITH RECURSIVE _"], "Join once for each level.", JoinExample),
         new("A view that is not materialized", ["CREATE|REPLACE VIEW"], "A materialized view is always up to date.",
-            $"CREATE MATERIALIZED VIEW totals AS {Totals}"),
+            $"CREATE MATERIALIZED VIEW totals AS {TotalsExample}"),
         new("An index", ["CREATE INDEX|UNIQUE"], "A table is found by its key: make one with the key that you need.",
-            $"CREATE TABLE totals AS {Totals}"),
-        new("A query in parentheses behind AS", ["STREAM|TABLE _ AS (", ") AS ( SELECT"], "", Inner),
-        new("UPDATE or MERGE", ["UPDATE _ SET", "MERGE INTO"], "A new row of a table replaces the row with the same key.", Insert),
-        new("DELETE or TRUNCATE", ["DELETE FROM", "TRUNCATE _|TABLE"], "Records stay as they were written. Copy the rows that you need.", Inner),
+            $"CREATE TABLE totals AS {TotalsExample}"),
+        new("A query in parentheses behind AS", ["STREAM|TABLE _ AS (", ") AS ( SELECT"], "", DerivedStreamExample),
+        new("UPDATE or MERGE", ["UPDATE _ SET", "MERGE INTO"], "A new row of a table replaces the row with the same key.", InsertExample),
+        new("DELETE or TRUNCATE", ["DELETE FROM", "TRUNCATE _|TABLE"], "Records stay as they were written. Copy the rows that you need.", DerivedStreamExample),
     ];
 
     /// <summary>Functions, and the values that other databases write without parentheses.</summary>
-    private static readonly Dictionary<string, string> Functions = ByName(
+    private static readonly Dictionary<string, string> Functions = IndexAdviceByName(
         ("LOWER", "", "LCASE(customer)"),
         ("UPPER", "", "UCASE(customer)"),
         ("LENGTH CHAR_LENGTH CHARACTER_LENGTH", "", "LEN(customer)"),
@@ -83,12 +83,12 @@ internal static class UnsupportedSql
         ("MOD", "", "amount % 7"),
         ("POW", "", "POWER(amount, 2)"),
         ("CEILING", "", "CEIL(amount)"),
-        ("NOW GETDATE SYSDATE CURRENT_TIMESTAMP", "", Now),
+        ("NOW GETDATE SYSDATE CURRENT_TIMESTAMP", "", NowExample),
         ("CURRENT_DATE CURDATE TODAY", "", "FROM_DAYS(UNIX_DATE())"),
-        ("YEAR MONTH DAY HOUR MINUTE SECOND DATE_PART DATEPART", Parts, Part),
+        ("YEAR MONTH DAY HOUR MINUTE SECOND DATE_PART DATEPART", TimePartHint, TimePartExample),
         ("DATE", "", "CAST(ts AS DATE)"),
         ("DATE_TRUNC DATETRUNC", "Format the time with the parts that you need, or group with WINDOW.", "FORMAT_TIMESTAMP(ts, 'yyyy-MM-dd HH:00')"),
-        ("TUMBLE HOP TIME_BUCKET", "", Hourly),
+        ("TUMBLE HOP TIME_BUCKET", "", WindowExample),
         ("DATEDIFF DATE_DIFF TIMESTAMPDIFF", "Subtract milliseconds.", "(UNIX_TIMESTAMP() - UNIX_TIMESTAMP(ts)) / 86400000"),
         ("DATE_ADD DATE_SUB", "", "TIMESTAMPADD(DAYS, 1, ts)"),
         ("TO_CHAR DATE_FORMAT STRFTIME", "", "FORMAT_TIMESTAMP(ts, 'yyyy-MM-dd')"),
@@ -97,7 +97,7 @@ internal static class UnsupportedSql
         ("JSON_EXTRACT JSON_VALUE GET_JSON_OBJECT", "", "EXTRACTJSONFIELD(doc, '$.city')"),
         ("CARDINALITY SIZE ARRAY_SIZE", "", "ARRAY_LENGTH(tags)"),
         ("ANY", "", "ARRAY_CONTAINS(tags, 'gift')"),
-        ("UNNEST", "", Explode),
+        ("UNNEST", "", ExplodeExample),
         ("ARRAY_AGG", "", "COLLECT_LIST(customer)"),
         ("STRING_AGG GROUP_CONCAT LISTAGG", "", "ARRAY_JOIN(COLLECT_LIST(customer), ', ')"),
         ("COUNT_IF COUNTIF", "", "COUNT(CASE WHEN amount > 100 THEN 1 END)"),
@@ -107,9 +107,9 @@ internal static class UnsupportedSql
         ("STDDEV STDEV", "", "STDDEV_SAMPLE(amount)"),
         ("VARIANCE VAR_SAMP", "", "POWER(STDDEV_SAMPLE(amount), 2)"),
         ("MEDIAN PERCENTILE APPROX_PERCENTILE", "", "ARRAY_SORT(COLLECT_LIST(amount))[CAST((COUNT(amount) + 1) / 2 AS INT)]"),
-        ("ROLLUP CUBE", "Ask for each grouping.", Subtotals));
+        ("ROLLUP CUBE", "Ask for each grouping.", SubtotalsExample));
 
-    private static readonly Dictionary<string, string> Types = ByName(
+    private static readonly Dictionary<string, string> Types = IndexAdviceByName(
         ("TEXT CHAR NVARCHAR VARCHAR2 UUID JSON JSONB", "", "CAST(amount AS STRING)"),
         ("FLOAT REAL FLOAT8 FLOAT64", "", "CAST(amount AS DOUBLE)"),
         ("DECIMAL NUMERIC NUMBER", "A DECIMAL names its digits: in all, and behind the point.", "CAST(amount AS DECIMAL(10, 2))"),
@@ -118,23 +118,23 @@ internal static class UnsupportedSql
         ("BOOL", "", "CAST('true' AS BOOLEAN)"),
         ("DATETIME TIMESTAMPTZ", "", "CAST('2024-05-01T12:00:00' AS TIMESTAMP)"));
 
-    public static string WithoutFrom => $"SELECT without FROM is not supported.{Advice("Read one row.", $"SELECT {Now} FROM orders LIMIT 1")}";
+    public static string WithoutFrom => $"SELECT without FROM is not supported.{FormatAdvice("Read one row.", $"SELECT {NowExample} FROM orders LIMIT 1")}";
 
-    public static string SeveralRows => $"VALUES with several rows is not supported.{Advice("Insert each row by itself.", Insert)}";
+    public static string SeveralRows => $"VALUES with several rows is not supported.{FormatAdvice("Insert each row by itself.", InsertExample)}";
 
-    public static SqlException OrderWithoutLimit() =>
+    public static SqlException CreateOrderWithoutLimitError() =>
         new($"In a query without an end, ORDER BY needs LIMIT.{ForEndlessQuery("ORDER BY")}");
 
     /// <summary>Finds the construct that a statement has failed in.</summary>
     /// <param name="failed">The index of the token that the parser could not take.</param>
     /// <returns>Null if the statement has another mistake.</returns>
-    public static string? At(IReadOnlyList<Token> tokens, int failed)
+    public static string? ExplainFailureAt(IReadOnlyList<Token> tokens, int failed)
     {
         foreach (var construct in Constructs)
         {
-            if (construct.Patterns.Any(pattern => Covers(ParsePattern(pattern), tokens, failed)))
+            if (construct.Patterns.Any(pattern => MatchesAround(ParsePattern(pattern), tokens, failed)))
             {
-                return $"{construct.Name} is not supported.{Advice(construct.Hint, construct.Example)}";
+                return $"{construct.Name} is not supported.{FormatAdvice(construct.Hint, construct.Example)}";
             }
         }
 
@@ -142,7 +142,7 @@ internal static class UnsupportedSql
     }
 
     /// <summary>Whether one of the constructs begins anywhere among the tokens.</summary>
-    public static bool IsIn(IReadOnlyList<Token> tokens)
+    public static bool ContainsConstruct(IReadOnlyList<Token> tokens)
     {
         var patterns = Constructs.SelectMany(construct => construct.Patterns).Select(ParsePattern);
         return patterns.Any(pattern => Enumerable.Range(0, tokens.Count).Any(start => MatchesAt(pattern, tokens, start)));
@@ -160,30 +160,30 @@ internal static class UnsupportedSql
     /// <summary>Advice for a clause of pull queries that is used in a push query or a persistent query.</summary>
     public static string ForEndlessQuery(string clause) => clause switch
     {
-        "UNION" => Advice("Let several queries write to one stream.", $"{Inner}; INSERT INTO large SELECT * FROM orders WHERE amount < 0"),
-        "INTERSECT" or "EXCEPT" or "CROSS JOIN" => Advice("Join by a key.", Join),
-        "ORDER" or "ORDER BY" or "OFFSET" => Advice("Sort when you ask for the results.", "SELECT id FROM orders ORDER BY amount DESC LIMIT 10"),
-        "SELECT DISTINCT" => Advice("Group the rows.", "SELECT customer, COUNT(*) AS n FROM orders GROUP BY customer"),
-        "COUNT(DISTINCT …)" => Advice("", "COUNT_DISTINCT(customer)"),
-        _ when clause.EndsWith("(DISTINCT …)", StringComparison.Ordinal) => Advice("Collect the different values.", "COLLECT_SET(amount)"),
-        _ => Advice("Make a stream or table of the inner query, and read or join that.", Inner),
+        "UNION" => FormatAdvice("Let several queries write to one stream.", $"{DerivedStreamExample}; INSERT INTO large SELECT * FROM orders WHERE amount < 0"),
+        "INTERSECT" or "EXCEPT" or "CROSS JOIN" => FormatAdvice("Join by a key.", JoinExample),
+        "ORDER" or "ORDER BY" or "OFFSET" => FormatAdvice("Sort when you ask for the results.", "SELECT id FROM orders ORDER BY amount DESC LIMIT 10"),
+        "SELECT DISTINCT" => FormatAdvice("Group the rows.", "SELECT customer, COUNT(*) AS n FROM orders GROUP BY customer"),
+        "COUNT(DISTINCT …)" => FormatAdvice("", "COUNT_DISTINCT(customer)"),
+        _ when clause.EndsWith("(DISTINCT …)", StringComparison.Ordinal) => FormatAdvice("Collect the different values.", "COLLECT_SET(amount)"),
+        _ => FormatAdvice("Make a stream or table of the inner query, and read or join that.", DerivedStreamExample),
     };
 
     /// <summary>No full stop follows the example, so that users can copy it.</summary>
-    private static string Advice(string hint, string example)
+    private static string FormatAdvice(string hint, string example)
     {
         var separator = hint.Length > 0 ? " " : "";
         return $"{separator}{hint} Write, for example: {example}";
     }
 
-    private static Dictionary<string, string> ByName(params (string Names, string Hint, string Example)[] rows)
+    private static Dictionary<string, string> IndexAdviceByName(params (string Names, string Hint, string Example)[] rows)
     {
         var adviceByName = new Dictionary<string, string>();
         foreach (var (names, hint, example) in rows)
         {
             foreach (var name in names.Split(' '))
             {
-                adviceByName.Add(name, Advice(hint, example));
+                adviceByName.Add(name, FormatAdvice(hint, example));
             }
         }
 
@@ -194,7 +194,7 @@ internal static class UnsupportedSql
     private static string[][] ParsePattern(string pattern) => Array.ConvertAll(pattern.Split(' '), part => part.Split('|'));
 
     /// <summary>Whether the pattern matches a run of tokens that includes the failed one.</summary>
-    private static bool Covers(string[][] pattern, IReadOnlyList<Token> tokens, int failed) =>
+    private static bool MatchesAround(string[][] pattern, IReadOnlyList<Token> tokens, int failed) =>
         Enumerable.Range(failed - pattern.Length + 1, pattern.Length).Any(start => MatchesAt(pattern, tokens, start));
 
     private static bool MatchesAt(string[][] pattern, IReadOnlyList<Token> tokens, int start)
@@ -207,7 +207,7 @@ internal static class UnsupportedSql
         for (var i = 0; i < pattern.Length; i++)
         {
             var token = tokens[start + i];
-            if (!pattern[i].Any(choice => Fits(choice, token)))
+            if (!pattern[i].Any(choice => MatchesToken(choice, token)))
             {
                 return false;
             }
@@ -216,7 +216,7 @@ internal static class UnsupportedSql
         return true;
     }
 
-    private static bool Fits(string choice, Token token) => choice switch
+    private static bool MatchesToken(string choice, Token token) => choice switch
     {
         "*" => true,
         "_" => token.Kind is TokenKind.Word or TokenKind.QuotedName,

@@ -17,7 +17,7 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
     /// <inheritdoc cref="Parser.Parse"/>
     public IReadOnlyList<Statement> Parse(string text)
     {
-        if (TryParse(text, out var error) is { } statements)
+        if (TryParseKsql(text, out var error) is { } statements)
         {
             return statements;
         }
@@ -25,20 +25,20 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
         var parts = StatementTexts.Split(text);
         if (parts.Count == 1)
         {
-            return [Read(text, error!) ?? throw error!];
+            return [ReadViewStatement(text, error!) ?? throw error!];
         }
 
         statements = [];
         var hasViews = false;
         foreach (var part in parts)
         {
-            if (TryParse(part, out var partError) is { } ksqlStatements)
+            if (TryParseKsql(part, out var partError) is { } ksqlStatements)
             {
                 statements.AddRange(ksqlStatements);
                 continue;
             }
 
-            if (Read(part, partError!) is not { } viewStatement)
+            if (ReadViewStatement(part, partError!) is not { } viewStatement)
             {
                 // The first error has the position in the whole text.
                 throw hasViews ? partError! : error!;
@@ -58,10 +58,10 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
 
     /// <summary>The same statement for the view planner.</summary>
     /// <exception cref="SqlException">It has OR REPLACE.</exception>
-    public static CreateView Convert(CreateAs create)
+    public static CreateView ToViewStatement(CreateAs create)
     {
-        var (query, _) = Cut(create.Text, EndOfHead(create.Text));
-        return ViewOf(create, new ViewQuery(query.Trim(), IsPostgres: false), create.Text);
+        var (query, _) = ExtractQuery(create.Text, FindEndOfHead(create.Text));
+        return BuildCreateView(create, new ViewQuery(query.Trim(), IsPostgres: false), create.Text);
     }
 
     /// <summary>The same push query for the view planner.</summary>
@@ -72,11 +72,11 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
             return push;
         }
 
-        var (query, _) = Cut(push.Text, 0);
+        var (query, _) = ExtractQuery(push.Text, 0);
         return push with { View = new ViewQuery(query.Trim(), IsPostgres: false) };
     }
 
-    private static CreateView ViewOf(CreateAs head, ViewQuery query, string text)
+    private static CreateView BuildCreateView(CreateAs head, ViewQuery query, string text)
     {
         if (head.OrReplace)
         {
@@ -90,7 +90,7 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
     }
 
     /// <returns>The position behind the AS of a CREATE; 0 if there is none.</returns>
-    private static int EndOfHead(string text)
+    private static int FindEndOfHead(string text)
     {
         var depth = 0;
         foreach (var token in Lexer.Scan(text))
@@ -113,15 +113,15 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
     }
 
     /// <summary>The query between a statement's head and its EMIT. Blanks replace the head, so that errors have their positions.</summary>
-    private static (string Query, Match Emit) Cut(string text, int start)
+    private static (string Query, Match Emit) ExtractQuery(string text, int start)
     {
         var code = Comments.Sql.Blank(text).TrimEnd().TrimEnd(';').TrimEnd();
         var emit = Emit().Match(code);
         var end = emit.Success ? code.AsSpan(0, emit.Index).TrimEnd().Length : code.Length;
-        return (Blanked(text, start)[..Math.Max(start, end)], emit);
+        return (BlankPrefix(text, start)[..Math.Max(start, end)], emit);
     }
 
-    private static string Blanked(string text, int end) => string.Create(text.Length, (text, end), static (blanked, state) =>
+    private static string BlankPrefix(string text, int end) => string.Create(text.Length, (text, end), static (blanked, state) =>
     {
         for (var i = 0; i < blanked.Length; i++)
         {
@@ -129,7 +129,7 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
         }
     });
 
-    private List<Statement>? TryParse(string text, out SqlException? error)
+    private List<Statement>? TryParseKsql(string text, out SqlException? error)
     {
         try
         {
@@ -145,7 +145,7 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
 
     /// <param name="error">Why <see cref="Parser"/> has refused the statement.</param>
     /// <returns>Null if the caller should report that error.</returns>
-    private Statement? Read(string text, SqlException error)
+    private Statement? ReadViewStatement(string text, SqlException error)
     {
         StatementBudget.Step(4 * Sizes.Of(text));
         var code = Comments.Sql.Blank(text).TrimEnd().TrimEnd(';').TrimEnd();
@@ -153,7 +153,7 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
         var statementText = text[start.Groups["start"].Index..code.Length];
         if (start.Groups["explain"] is { Success: true } explain)
         {
-            var explained = Read(Blanked(text, explain.Index + explain.Length), error);
+            var explained = ReadViewStatement(BlankPrefix(text, explain.Index + explain.Length), error);
             return explained is null ? null : new Explain(null, explained) { Text = statementText };
         }
 
@@ -167,19 +167,19 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
             return ReadCreate(text, statementText, error);
         }
 
-        return start.Groups["select"].Success ? ReadPush(text, statementText, error) : null;
+        return start.Groups["select"].Success ? ReadPushQuery(text, statementText, error) : null;
     }
 
     private CreateView? ReadCreate(string text, string statementText, SqlException error)
     {
-        var end = EndOfHead(text);
+        var end = FindEndOfHead(text);
         // A placeholder query lets ksqlDB's parser read the head alone.
-        if (TryParse($"{text[..end]} SELECT * FROM t", out _) is not [CreateAs head])
+        if (TryParseKsql($"{text[..end]} SELECT * FROM t", out _) is not [CreateAs head])
         {
             return null;
         }
 
-        var (query, emit) = Cut(text, end);
+        var (query, emit) = ExtractQuery(text, end);
         if (ReadQuery(query, emit, error) is not { } view)
         {
             return null;
@@ -190,12 +190,12 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
             throw new SqlException("The query of CREATE … AS has no end, so it takes no LIMIT behind EMIT CHANGES.");
         }
 
-        return ViewOf(head, view, statementText);
+        return BuildCreateView(head, view, statementText);
     }
 
-    private Select? ReadPush(string text, string statementText, SqlException error)
+    private Select? ReadPushQuery(string text, string statementText, SqlException error)
     {
-        var (query, emit) = Cut(text, 0);
+        var (query, emit) = ExtractQuery(text, 0);
         if (!emit.Success || ReadQuery(query, emit, error) is not { } view)
         {
             return null;
@@ -209,7 +209,7 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
 
     private ViewQuery? ReadQuery(string text, Match emit, SqlException error)
     {
-        var statements = TryParse(text, out var pullError);
+        var statements = TryParseKsql(text, out var pullError);
         var pullQuery = statements is [Select select] ? select.Expression : null;
         var query = pullQuery ?? ReadPostgres(text, pullError);
         if (query is null)
@@ -247,7 +247,7 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
 
         if (!hasLimit && query.OrderBy.Count > 0 && query.Branches[0].First.DistinctOn.Count == 0)
         {
-            throw UnsupportedSql.OrderWithoutLimit();
+            throw UnsupportedSql.CreateOrderWithoutLimitError();
         }
 
         return new ViewQuery(text.Trim(), IsPostgres: pullError is not null);
@@ -278,7 +278,7 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
 
         // A reserved word or a large number alone is a mistake in ksqlDB's dialect, and no reason to give the query other rules.
         var isInvalidToken = error.State is SqlError.ReservedName or SqlError.NumericValueOutOfRange;
-        if (isInvalidToken && !UnsupportedSql.IsIn(Lexer.Read(text)))
+        if (isInvalidToken && !UnsupportedSql.ContainsConstruct(Lexer.Read(text)))
         {
             return null;
         }

@@ -152,7 +152,7 @@ internal sealed class StreamAggregate(Aggregate aggregate) : Accumulator
 {
     private object? _state = aggregate.Initial;
     private long _addedBytes;
-    private long _bytes;
+    private long _reservedBytes;
 
     public override void Add(object?[] arguments, Run.Holding held)
     {
@@ -169,11 +169,11 @@ internal sealed class StreamAggregate(Aggregate aggregate) : Accumulator
         // Measuring takes time proportional to the state's size. So 1.5 times the size is reserved, and the state is
         // measured again only when the added arguments may have used up that headroom.
         _addedBytes += Sizes.Of(arguments);
-        if (_addedBytes > _bytes / 3)
+        if (_addedBytes > _reservedBytes / 3)
         {
             var bytes = Sizes.Of(_state) * 3 / 2;
-            held.Grow(bytes - _bytes);
-            _bytes = bytes;
+            held.Grow(bytes - _reservedBytes);
+            _reservedBytes = bytes;
             _addedBytes = 0;
         }
     }

@@ -23,10 +23,10 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
         }
 
         var compiler = functions.CreateCompiler(scope);
-        var aggregation = functions.Dialect.FindAggregate(call, scope, functions) ?? OfStreams(call, compiler, functions);
+        var aggregation = functions.Dialect.FindAggregate(call, scope, functions) ?? CompileKsqlAggregate(call, compiler, functions);
         if (call.IsDistinct || call is { OrderBy.Count: > 0, IsWithinGroup: false })
         {
-            aggregation = aggregation.Deferred(call, scope, functions, run);
+            aggregation = aggregation.WithBufferedArguments(call, scope, functions, run);
         }
 
         var filter = call.Filter is null ? null : compiler.Condition(call.Filter);
@@ -36,16 +36,16 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
     /// <param name="arguments">Space for the values of <see cref="Arguments"/>.</param>
     public void Add(Accumulator state, object?[] row, object?[] arguments, Run.Holding held)
     {
-        if (Planner.Holds(Filter, row))
+        if (Planner.IsSatisfied(Filter, row))
         {
-            state.Add(Parts.ValuesOf(Arguments, row, arguments), held);
+            state.Add(Parts.EvaluateAll(Arguments, row, arguments), held);
         }
     }
 
     /// <returns>Null if FILTER leaves the row out.</returns>
-    public object?[]? ArgumentsOf(object?[] row) => Planner.Holds(Filter, row) ? Parts.ValuesOf(Arguments, row) : null;
+    public object?[]? EvaluateArguments(object?[] row) => Planner.IsSatisfied(Filter, row) ? Parts.EvaluateAll(Arguments, row) : null;
 
-    private static Aggregation OfStreams(Call call, IExpressionCompiler compiler, FunctionCatalog functions)
+    private static Aggregation CompileKsqlAggregate(Call call, IExpressionCompiler compiler, FunctionCatalog functions)
     {
         var arguments = call.Arguments.Select(compiler.Compile).ToArray();
         var aggregate = functions.FindAggregate(call, arguments);
@@ -57,12 +57,12 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
     }
 
     /// <summary>For DISTINCT and ORDER BY: keeps the arguments, and gives them to the function at the end.</summary>
-    private Aggregation Deferred(Call call, Scope scope, FunctionCatalog functions, Run run)
+    private Aggregation WithBufferedArguments(Call call, Scope scope, FunctionCatalog functions, Run run)
     {
         var compiler = functions.CreateCompiler(scope);
         var dialect = functions.Dialect;
-        var argumentTexts = call.Arguments.Select(scope.TextOf).ToList();
-        if (call.IsDistinct && call.OrderBy.Any(ordering => !argumentTexts.Contains(scope.TextOf(ordering.Value))))
+        var argumentTexts = call.Arguments.Select(scope.GetCanonicalText).ToList();
+        if (call.IsDistinct && call.OrderBy.Any(ordering => !argumentTexts.Contains(scope.GetCanonicalText(ordering.Value))))
         {
             throw SqlError.Of(SqlError.InvalidColumnReference, "with DISTINCT, an aggregate can be ordered only by its own arguments");
         }
@@ -81,7 +81,7 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
             }
         }
 
-        sorts.ForEach(sort => RowSorter.Check(arguments[sort.Column].Type ?? SqlType.String, dialect));
+        sorts.ForEach(sort => RowSorter.CheckIsSortable(arguments[sort.Column].Type ?? SqlType.String, dialect));
         var order = new RowOrder(sorts, dialect.Compare);
         // All groups share one delegate.
         var finish = AggregateBufferedRows;

@@ -25,15 +25,15 @@ internal sealed class BlockSummaries(Source source, IReadOnlyList<BoundedColumn>
     /// <summary>The limit per partition. An entry takes about 100 bytes.</summary>
     private const int MaxEntries = 50_000;
 
-    private static readonly ConditionalWeakTable<Source, ConcurrentDictionary<int, PartitionSummaries>> OfSources = [];
+    private static readonly ConditionalWeakTable<Source, ConcurrentDictionary<int, PartitionSummaries>> SummariesBySource = [];
 
     private readonly Dictionary<int, PartitionSummaries> _partitions = [];
 
     /// <summary>Leaves out the blocks that have no matching row. The spans that remain are cut only at the ends of blocks.</summary>
     /// <remarks>Must be called for all partitions before their records are read.</remarks>
-    public List<OffsetSpan> Cut(OffsetSpan span, LogVersion version)
+    public List<OffsetSpan> PruneBlocks(OffsetSpan span, LogVersion version)
     {
-        var summaries = OfSources.GetOrCreateValue(source).AddOrUpdate(
+        var summaries = SummariesBySource.GetOrCreateValue(source).AddOrUpdate(
             span.Partition,
             _ => new PartitionSummaries(version),
             (_, existing) => existing.Version == version ? existing : new PartitionSummaries(version));
@@ -62,17 +62,17 @@ internal sealed class BlockSummaries(Source source, IReadOnlyList<BoundedColumn>
     }
 
     /// <summary>Creates the learner for one reader. The reader must pass it each partition's rows in order.</summary>
-    public Learner Learn() => new(columns, _partitions);
+    public Learner CreateLearner() => new(columns, _partitions);
 
     /// <summary>Summarizes the blocks that a reader reads whole: those between the first and the last that it sees of a partition.</summary>
     public sealed class Learner(IReadOnlyList<BoundedColumn> columns, Dictionary<int, PartitionSummaries> partitions)
     {
-        private readonly Dictionary<int, OpenBlock> _open = [];
+        private readonly Dictionary<int, OpenBlock> _openBlocks = [];
 
         /// <param name="isDecoded">False if the row has only the columns of the record itself.</param>
-        public void See(in StoredRecord record, object?[] row, bool isDecoded)
+        public void ObserveRow(in StoredRecord record, object?[] row, bool isDecoded)
         {
-            if (!_open.TryGetValue(record.Partition, out var open) || record.Offset >= open.EndOffset)
+            if (!_openBlocks.TryGetValue(record.Partition, out var open) || record.Offset >= open.EndOffset)
             {
                 if (!partitions.TryGetValue(record.Partition, out var summaries))
                 {
@@ -90,7 +90,7 @@ internal sealed class BlockSummaries(Source source, IReadOnlyList<BoundedColumn>
                 {
                     Values = [.. columns.Select(_ => (long.MaxValue, long.MinValue))],
                 };
-                _open[record.Partition] = open;
+                _openBlocks[record.Partition] = open;
             }
 
             open.IsDecoded &= isDecoded;
@@ -106,7 +106,7 @@ internal sealed class BlockSummaries(Source source, IReadOnlyList<BoundedColumn>
 
         /// <summary>Observes the rows of a chunk that are stored as columns. A chunk lies within one block.</summary>
         /// <param name="slots">For each column of a row, its index in the chunk.</param>
-        public void See(Chunk chunk, int[] slots)
+        public void ObserveChunk(Chunk chunk, int[] slots)
         {
             var lows = new object?[slots.Length];
             var highs = new object?[slots.Length];
@@ -120,8 +120,8 @@ internal sealed class BlockSummaries(Source source, IReadOnlyList<BoundedColumn>
             }
 
             var firstRecord = new StoredRecord { Partition = chunk.Partition, Offset = chunk.FromOffset };
-            See(firstRecord, lows, isDecoded: true);
-            See(firstRecord, highs, isDecoded: true);
+            ObserveRow(firstRecord, lows, isDecoded: true);
+            ObserveRow(firstRecord, highs, isDecoded: true);
         }
 
         private void PublishSummary(OpenBlock completed, PartitionSummaries summaries)

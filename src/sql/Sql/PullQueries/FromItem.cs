@@ -20,7 +20,7 @@ internal abstract class FromNode(Scope scope, IReadOnlyList<ScopeColumn> selecta
     public abstract Relation Filter(IReadOnlyList<Expression> conditions);
 
     /// <summary>Whether a condition names a column, and only columns of this part.</summary>
-    public bool Decides(Expression condition) => Names.ColumnsOf(condition) is { Count: > 0 } columns && columns.TrueForAll(Scope.Has);
+    public bool CanEvaluate(Expression condition) => Names.GetColumnReferences(condition) is { Count: > 0 } columns && columns.TrueForAll(Scope.HasColumn);
 
     protected static Relation Where(Relation rows, IEnumerable<Expression> conditions, FunctionCatalog functions, Run run) =>
         rows.Where([.. conditions], functions, run);
@@ -38,15 +38,15 @@ internal sealed class FromItem(Relation rows, FunctionCatalog functions, Run run
     /// <remarks>If the conditions fix a key or a value, only the matching rows are read.</remarks>
     public override Relation Filter(IReadOnlyList<Expression> conditions)
     {
-        Source?.Narrow(conditions);
+        Source?.PushDownConditions(conditions);
         var input = rows;
 
         // The first equality gets an index. One with a value of the outer query narrows more than one with a constant.
-        var correlatedFirst = conditions.OrderBy(condition => !IsOuter(condition));
+        var correlatedFirst = conditions.OrderBy(condition => !IsCorrelated(condition));
         var supportsLookups = Shared is not null || rows.Narrow is not null;
         foreach (var condition in correlatedFirst)
         {
-            if (!supportsLookups || Equality(condition) is not { } equality)
+            if (!supportsLookups || FindLookupEquality(condition) is not { } equality)
             {
                 continue;
             }
@@ -63,19 +63,19 @@ internal sealed class FromItem(Relation rows, FunctionCatalog functions, Run run
                 continue;
             }
 
-            if (!functions.Dialect.Rules.MarksConstants || wanted.IsConstant || IsOuter(condition))
+            if (!functions.Dialect.Rules.MarksConstants || wanted.IsConstant || IsCorrelated(condition))
             {
-                input = Shared.Use(rows, value, wanted);
+                input = Shared.CreateLookup(rows, value, wanted);
             }
         }
 
         return Where(input, conditions, functions, run);
     }
 
-    private static bool IsOuter(Expression condition) => condition.All.Any(part => part is Computed);
+    private static bool IsCorrelated(Expression condition) => condition.All.Any(part => part is Computed);
 
     /// <returns>Null unless the condition is an equality between a value of the row and one that is the same for all rows.</returns>
-    private (Expression Expression, Compiled Value, Compiled Wanted)? Equality(Expression condition)
+    private (Expression Expression, Compiled Value, Compiled Wanted)? FindLookupEquality(Expression condition)
     {
         if (condition is not Binary { Operator: "=" } equal)
         {
@@ -83,10 +83,10 @@ internal sealed class FromItem(Relation rows, FunctionCatalog functions, Run run
         }
 
         var compiler = functions.CreateCompiler(rows.Scope);
-        var isRowValueOnLeft = Names.ColumnsOf(equal.Left).Count > 0;
+        var isRowValueOnLeft = Names.GetColumnReferences(equal.Left).Count > 0;
         var value = isRowValueOnLeft ? equal.Left : equal.Right;
         var wanted = isRowValueOnLeft ? equal.Right : equal.Left;
-        if (Names.ColumnsOf(wanted).Count > 0 || IsOuter(value))
+        if (Names.GetColumnReferences(wanted).Count > 0 || IsCorrelated(value))
         {
             return null;
         }

@@ -8,22 +8,22 @@ namespace Milena.Sql.PullQueries;
 /// <summary>Plans FROM and WHERE of one SELECT, and resolves the names in its expressions.</summary>
 internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, FunctionCatalog functions, Run run)
 {
-    private readonly HashSet<string> _sources = [];
+    private readonly HashSet<string> _sourceNames = [];
 
     /// <summary>The names of all columns that the SELECT uses. The other columns of its sources are not decoded.</summary>
-    private readonly HashSet<string> _used = [];
-    private int _unnamed;
+    private readonly HashSet<string> _usedColumns = [];
+    private int _generatedNameCount;
 
     /// <summary>The rows of FROM, its joins and WHERE.</summary>
     public Relation Plan(Query query)
     {
-        var from = Join(query.From, query.Joins);
-        return from.Filter(Conditions(query.Where, from.Scope, "WHERE"));
+        var from = PlanJoins(query.From, query.Joins);
+        return from.Filter(ResolveConditions(query.Where, from.Scope, "WHERE"));
     }
 
     /// <summary>Notes that the columns of these expressions are needed.</summary>
-    public void Use(IEnumerable<Expression> expressions) =>
-        _used.UnionWith(expressions.SelectMany(expression => expression.All).OfType<ColumnReference>().Select(column => column.Name));
+    public void MarkColumnsUsed(IEnumerable<Expression> expressions) =>
+        _usedColumns.UnionWith(expressions.SelectMany(expression => expression.All).OfType<ColumnReference>().Select(column => column.Name));
 
     /// <summary>Plans the subqueries in an expression, and resolves references to the outer query.</summary>
     public Expression Resolve(Expression expression, Scope scope, string clause) => Resolve(expression, scope, clause, enclosing);
@@ -37,8 +37,8 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
                 var rows = queries.Plan(query.Query, plannerScope with { Outer = outer });
                 var operand = query.Value is null ? null : Resolve(query.Value, scope, clause, plannerScope);
                 return SubQueries.Plan(query, operand, rows, outer, functions, run);
-            case ColumnReference column when !scope.Has(column):
-                var resolved = plannerScope.Outer?.Find(column) ?? WholeRow(column, scope);
+            case ColumnReference column when !scope.HasColumn(column):
+                var resolved = plannerScope.Outer?.Find(column) ?? FindWholeRowReference(column, scope);
                 if (resolved is null && column.Name is "ROWPARTITION" or "ROWOFFSET")
                 {
                     throw new SqlException($"`{column.Name}` cannot be used in the {clause} of a pull query.");
@@ -51,7 +51,7 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
     });
 
     /// <summary>In PostgreSQL's dialect, the name of a source stands for its row, as in <c>row_to_json(t)</c>.</summary>
-    private Computed? WholeRow(ColumnReference reference, Scope scope)
+    private Computed? FindWholeRowReference(ColumnReference reference, Scope scope)
     {
         var columns = scope.Columns.Where(column => column.Source == reference.Name && column.Label is not null).ToList();
         if (!functions.Dialect.Rules.HasStandardNames || reference.Source is not null || columns.Count == 0)
@@ -67,10 +67,10 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
     }
 
     /// <summary>The parts of a condition. Their columns are named with their sources, so that they mean the same in any part of FROM.</summary>
-    private List<Expression> Conditions(Expression? condition, Scope scope, string clause)
+    private List<Expression> ResolveConditions(Expression? condition, Scope scope, string clause)
     {
         var compiler = functions.CreateCompiler(scope);
-        var parts = Names.PartsOf(condition).Select(part => Resolve(part, scope, clause)).ToList();
+        var parts = Names.SplitConjunction(condition).Select(part => Resolve(part, scope, clause)).ToList();
         if (functions.Dialect.Rules.HasStandardGroups)
         {
             Results.RejectGroupCalls(parts, clause, functions);
@@ -78,20 +78,20 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
 
         // Compiled only for validation here.
         parts.ForEach(part => compiler.Condition(part));
-        Use(parts);
-        return [.. parts.Where(part => part is not Literal { Value: true }).Select(scope.Qualified)];
+        MarkColumnsUsed(parts);
+        return [.. parts.Where(part => part is not Literal { Value: true }).Select(scope.QualifyColumns)];
     }
 
-    private FromNode Join(SourceReference first, IReadOnlyList<JoinClause> joins)
+    private FromNode PlanJoins(SourceReference first, IReadOnlyList<JoinClause> joins)
     {
         // A comma binds less tightly than JOIN, so collect the items before the last comma separately.
         var beforeComma = new List<FromNode>();
-        var left = ItemOf(first, new Scope([]));
+        var left = PlanItem(first, new Scope([]));
         foreach (var join in joins)
         {
             // Each join has its own lists of all columns so far.
             StatementBudget.Step(Sizes.Entry * beforeComma.Append(left).Sum(node => (long)node.Scope.Columns.Count));
-            var right = ItemOf(join.Source, new Scope([.. beforeComma.Append(left).SelectMany(node => node.Scope.Columns)]));
+            var right = PlanItem(join.Source, new Scope([.. beforeComma.Append(left).SelectMany(node => node.Scope.Columns)]));
             if (join.IsComma)
             {
                 beforeComma.Add(left);
@@ -99,7 +99,7 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
                 continue;
             }
 
-            var conditions = Conditions(join.On, new Scope([.. left.Scope.Columns, .. right.Scope.Columns]), "JOIN");
+            var conditions = ResolveConditions(join.On, new Scope([.. left.Scope.Columns, .. right.Scope.Columns]), "JOIN");
             if (left.Lateral is not null || right.Lateral is not null)
             {
                 left = JoinedSet.Of([.. beforeComma, left], [], functions, run);
@@ -108,8 +108,8 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
 
             if (join.IsNatural || join.Using.Count > 0)
             {
-                left = MergedColumns.Of(left, right, join, Unnamed(), functions, run);
-                _used.UnionWith(left.Scope.Columns.Where(column => column.NeedsSource).Select(column => column.Name));
+                left = MergedColumns.Of(left, right, join, GenerateSourceName(), functions, run);
+                _usedColumns.UnionWith(left.Scope.Columns.Where(column => column.NeedsSource).Select(column => column.Name));
             }
             else if (functions.Dialect.Rules.ReordersJoins && join.Kind is "INNER" or "CROSS")
             {
@@ -124,31 +124,31 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
         return JoinedSet.Of([.. beforeComma, left], [], functions, run);
     }
 
-    private string Unnamed() => string.Create(CultureInfo.InvariantCulture, $"$F{_unnamed++}");
+    private string GenerateSourceName() => string.Create(CultureInfo.InvariantCulture, $"$F{_generatedNameCount++}");
 
     /// <param name="before">The columns of the sources before it.</param>
-    private FromNode ItemOf(SourceReference reference, Scope before)
+    private FromNode PlanItem(SourceReference reference, Scope before)
     {
         if (reference.Joined is { } joined)
         {
-            return reference.Alias is null ? Join(joined.From, joined.Joins) : Aliased(reference, joined);
+            return reference.Alias is null ? PlanJoins(joined.From, joined.Joins) : PlanAliasedJoin(reference, joined);
         }
 
         var isNamed = reference is { Query: null, Values: null, IsNone: false };
         var name = isNamed ? reference.Known : reference.Alias;
         if (name is null && functions.Dialect.Rules.HasStandardNames)
         {
-            name = Unnamed();
+            name = GenerateSourceName();
         }
 
-        if (name is not null && !_sources.Add(name))
+        if (name is not null && !_sourceNames.Add(name))
         {
             throw SqlError.Of(SqlError.DuplicateAlias, $"{name} is joined to itself: give one of them another name with AS.");
         }
 
         if (isNamed && reference.Function is null)
         {
-            return NamedItem(reference);
+            return PlanNamedItem(reference);
         }
 
         OuterColumns? lateral = null;
@@ -171,61 +171,61 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
                 reference, value => Resolve(value, new Scope([]), "FROM", itemScope), functions, run);
         }
 
-        Use(lateral?.Arguments ?? []);
-        return new FromItem(Named(rows, name, reference), functions, run) { Lateral = lateral is { IsUsed: true } ? lateral : null };
+        MarkColumnsUsed(lateral?.Arguments ?? []);
+        return new FromItem(ApplyAliases(rows, name, reference), functions, run) { Lateral = lateral is { IsUsed: true } ? lateral : null };
     }
 
     /// <summary>A join in parentheses with a name of its own counts as a subquery.</summary>
-    private FromNode Aliased(SourceReference reference, JoinedSources joined)
+    private FromNode PlanAliasedJoin(SourceReference reference, JoinedSources joined)
     {
         var select = QueryPlanner.Everything with { From = joined.From, Joins = joined.Joins };
         var query = new QueryExpression([], [new QueryBranch(SetOperator.UnionAll, select, null)], [], null, null);
-        return ItemOf(reference with { Joined = null, Query = query }, new Scope([]));
+        return PlanItem(reference with { Joined = null, Query = query }, new Scope([]));
     }
 
-    private Relation Named(Relation rows, string? name, SourceReference reference)
+    private Relation ApplyAliases(Relation rows, string? name, SourceReference reference)
     {
         StatementBudget.Step(Sizes.PlanStep + ((long)Sizes.PlanNode * rows.Scope.Columns.Count));
-        var aliased = rows.As(name);
-        return functions.Dialect.Rules.HasStandardNames ? aliased.Named(reference.ColumnAliases) : aliased;
+        var aliased = rows.WithAlias(name);
+        return functions.Dialect.Rules.HasStandardNames ? aliased.WithColumnNames(reference.ColumnAliases) : aliased;
     }
 
-    private FromItem NamedItem(SourceReference reference)
+    private FromItem PlanNamedItem(SourceReference reference)
     {
         var name = reference.Known;
         if (reference.Schema is null && enclosing.Queries.TryGetValue(reference.Name, out var named))
         {
-            return new FromItem(Named(named.Use(enclosing.Outer), name, reference), functions, run);
+            return new FromItem(ApplyAliases(named.AddReader(enclosing.Outer), name, reference), functions, run);
         }
 
         var rows = functions.Dialect.FindSystemTable(reference);
         SourceRows? source = null;
         if (rows is null)
         {
-            source = queries.Read(reference);
+            source = queries.PlanSourceRead(reference);
             rows = source.Rows;
         }
 
         if (functions.Dialect.Rules.HasStandardNames)
         {
-            rows = Named(rows, name, reference);
+            rows = ApplyAliases(rows, name, reference);
         }
 
         // Conditions on renamed columns cannot be pushed down, because a source knows only the original names.
         if (source is not null && !HaveSameColumnNames(source.Rows, rows))
         {
-            source.Narrow([]);
+            source.PushDownConditions([]);
             source = null;
         }
 
-        source?.Need(_used.Contains);
+        source?.RestrictColumns(_usedColumns.Contains);
         if (enclosing.Outer is null)
         {
             return new FromItem(rows, functions, run) { Source = source };
         }
 
         var shared = new SharedRows(rows, run, isFixed: true);
-        return new FromItem(shared.Use(enclosing.Outer) with { Narrow = rows.Narrow }, functions, run) { Source = source, Shared = shared };
+        return new FromItem(shared.AddReader(enclosing.Outer) with { Narrow = rows.Narrow }, functions, run) { Source = source, Shared = shared };
     }
 
     private static bool HaveSameColumnNames(Relation left, Relation right) =>

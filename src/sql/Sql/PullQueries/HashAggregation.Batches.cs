@@ -13,7 +13,7 @@ internal sealed partial class HashAggregation
     /// <summary>The vectorized keys and calls. The value is null if the aggregation has to work row by row.</summary>
     private readonly Lazy<(VectorFunction[] Keys, BatchCall[] Calls)?> _vectors;
 
-    private static Reduction? ReductionOf(Call call)
+    private static Reduction? FindReduction(Call call)
     {
         if (call.Arguments.Count > 1 || call.OrderBy.Count > 0)
         {
@@ -34,19 +34,19 @@ internal sealed partial class HashAggregation
 
     private (VectorFunction[] Keys, BatchCall[] Calls)? CompileVectors(IReadOnlyList<Expression> groups, List<Call> calls)
     {
-        if (_input.Batches is null || _window is not null || _sets is not null)
+        if (_input.Batches is null || _window is not null || _groupingSets is not null)
         {
             return null;
         }
 
-        if (groups.Count + calls.Count > MaxVectors || calls.Exists(call => ReductionOf(call) is null))
+        if (groups.Count + calls.Count > MaxVectors || calls.Exists(call => FindReduction(call) is null))
         {
             return null;
         }
 
         var compiler = new VectorCompiler(_input.Scope, _functions);
         var keys = groups.Select(compiler.Compile).ToArray();
-        var batchCalls = calls.Select(call => new BatchCall(ReductionOf(call)!.Value, CompileArgument(call))).ToArray();
+        var batchCalls = calls.Select(call => new BatchCall(FindReduction(call)!.Value, CompileArgument(call))).ToArray();
         return (keys, batchCalls);
 
         VectorFunction CompileArgument(Call call)
@@ -67,7 +67,7 @@ internal sealed partial class HashAggregation
                 }
 
                 // Rows that FILTER excludes become null, which the aggregate ignores.
-                return Kernels.Choose(mask, values, batch.Constant(null, values.Layout), batch);
+                return Kernels.Choose(mask, values, batch.CreateConstant(null, values.Layout), batch);
             };
         }
     }
@@ -76,24 +76,24 @@ internal sealed partial class HashAggregation
     {
         if (_vectors.Value is not { } vectors)
         {
-            return Parts.ReduceAsync(_input, part => GroupAsync(part, reservation), _run);
+            return Parts.ReduceAsync(_input, part => GroupRowsAsync(part, reservation), _run);
         }
 
-        return Parts.ReduceAsync(_input.Batches!, part => GroupAsync(part, vectors.Keys, vectors.Calls, reservation), _run);
+        return Parts.ReduceAsync(_input.Batches!, part => GroupBatchesAsync(part, vectors.Keys, vectors.Calls, reservation), _run);
     }
 
-    private Task<Groups> GroupAsync(IAsyncEnumerable<Batch> batches, VectorFunction[] keys, BatchCall[] calls, Run.Holding reservation)
+    private Task<Groups> GroupBatchesAsync(IAsyncEnumerable<Batch> batches, VectorFunction[] keys, BatchCall[] calls, Run.Holding reservation)
     {
         var groups = new Groups(RowEqualityComparer.Instance);
         var aggregator = new BatchAggregator(keys, calls, GetOrCreateStates, reservation);
-        return GroupAsync(AggregateBatchesAndYieldRestAsync(), reservation, groups);
+        return GroupRowsAsync(AggregateBatchesAndYieldRestAsync(), reservation, groups);
 
         Accumulator[] GetOrCreateStates(object?[] key)
         {
             if (!groups.TryGetValue(key, out var states))
             {
                 reservation.Add(key, (_calls.Length + 1L) * Sizes.State);
-                states = Begin();
+                states = CreateAccumulators();
                 groups[key] = states;
             }
 

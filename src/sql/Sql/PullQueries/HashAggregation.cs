@@ -14,16 +14,16 @@ internal sealed partial class HashAggregation
 {
     private readonly Relation _input;
     private readonly WindowClause? _window;
-    private readonly bool _hasSets;
+    private readonly bool _supportsGroupingSets;
     private readonly FunctionCatalog _functions;
     private readonly Run _run;
     private readonly Compiled[] _groups;
-    private readonly List<string> _texts;
+    private readonly List<string> _groupTexts;
     private readonly List<string> _callTexts = [];
     private readonly Aggregation[] _calls;
 
     /// <summary>For each grouping set, whether it has each of the grouping expressions; null without such sets.</summary>
-    private readonly bool[][]? _sets;
+    private readonly bool[][]? _groupingSets;
 
     /// <param name="groups">The grouping expressions. If there are none, all rows form one group, even if there are no rows.</param>
     /// <param name="outputs">All expressions that are evaluated for a group.</param>
@@ -32,7 +32,7 @@ internal sealed partial class HashAggregation
     {
         _input = input;
         _window = query.Window;
-        _hasSets = functions.Dialect.Rules.HasStandardGroups;
+        _supportsGroupingSets = functions.Dialect.Rules.HasStandardGroups;
         _functions = functions;
         _run = run;
         if (_window is not null)
@@ -41,14 +41,14 @@ internal sealed partial class HashAggregation
         }
 
         _groups = [.. groups.Select(functions.CreateCompiler(input.Scope).Compile)];
-        _texts = [.. groups.Select(input.Scope.TextOf)];
-        _sets = query.GroupingSets?.Select(ToMembershipFlags).ToArray();
+        _groupTexts = [.. groups.Select(input.Scope.GetCanonicalText)];
+        _groupingSets = query.GroupingSets?.Select(ToMembershipFlags).ToArray();
         var aggregates = outputs.SelectMany(expression => expression.All).Where(functions.IsAggregate);
-        var calls = aggregates.Cast<Call>().DistinctBy(input.Scope.TextOf).ToList();
-        _callTexts.AddRange(calls.Select(input.Scope.TextOf));
+        var calls = aggregates.Cast<Call>().DistinctBy(input.Scope.GetCanonicalText).ToList();
+        _callTexts.AddRange(calls.Select(input.Scope.GetCanonicalText));
         _calls = [.. calls.Select(call => Aggregation.Of(call, input.Scope, functions, run))];
         _vectors = new(() => CompileVectors(groups, calls));
-        var setOrWindowColumn = _hasSets ? "$SET" : "WINDOWSTART";
+        var setOrWindowColumn = _supportsGroupingSets ? "$SET" : "WINDOWSTART";
         IReadOnlyList<ScopeColumn> columns =
         [
             .. _groups.Select((group, index) => new ScopeColumn(null, $"$G{index}", group.Type ?? SqlType.String)),
@@ -56,7 +56,7 @@ internal sealed partial class HashAggregation
             new ScopeColumn(null, setOrWindowColumn, SqlType.Bigint),
             new ScopeColumn(null, "WINDOWEND", SqlType.Bigint),
         ];
-        Rows = Relation.Of(columns, _window is { IsSession: true } ? SessionsAsync : ReadAsync);
+        Rows = Relation.Of(columns, _window is { IsSession: true } ? ReadSessionsAsync : ReadGroupsAsync);
     }
 
     /// <summary>A row for each group.</summary>
@@ -71,8 +71,8 @@ internal sealed partial class HashAggregation
             return part;
         }
 
-        var text = _input.Scope.TextOf(part);
-        var groupIndex = _texts.IndexOf(text);
+        var text = _input.Scope.GetCanonicalText(part);
+        var groupIndex = _groupTexts.IndexOf(text);
         if (groupIndex >= 0)
         {
             return new ColumnReference(null, $"$G{groupIndex}");
@@ -84,12 +84,12 @@ internal sealed partial class HashAggregation
             return new ColumnReference(null, $"$A{callIndex}");
         }
 
-        if (part is ColumnReference reference && !IsBound(reference))
+        if (part is ColumnReference reference && !IsWindowBound(reference))
         {
             throw _functions.Dialect.NotGrouped(reference, expression, _input.Scope, _functions);
         }
 
-        return _hasSets && part is Call { Name: "GROUPING" } call ? LeftOut(call) : null;
+        return _supportsGroupingSets && part is Call { Name: "GROUPING" } call ? PlanGroupingCall(call) : null;
     });
 
     private static void CheckWindow(WindowClause window)
@@ -105,10 +105,10 @@ internal sealed partial class HashAggregation
 
     /// <summary>Compares by text, because an expression can occur several times in GROUP BY.</summary>
     private bool[] ToMembershipFlags(IReadOnlyList<int> set) =>
-        [.. _texts.Select(text => set.Any(index => _texts[index] == text))];
+        [.. _groupTexts.Select(text => set.Any(index => _groupTexts[index] == text))];
 
     /// <summary>The starts of the windows that hold a time, the earliest first. None begins before 1970.</summary>
-    private static IEnumerable<long> StartsAt(long time, WindowClause window)
+    private static IEnumerable<long> GetWindowStarts(long time, WindowClause window)
     {
         var size = (long)window.Size.TotalMilliseconds;
         var advance = (long)window.Advance.TotalMilliseconds;
@@ -120,15 +120,15 @@ internal sealed partial class HashAggregation
     }
 
     /// <summary>GROUPING(…): a bit for each argument, which is set if the group's grouping set lacks it.</summary>
-    private Computed LeftOut(Call call)
+    private Computed PlanGroupingCall(Call call)
     {
-        var groups = call.Arguments.Select(argument => _texts.IndexOf(_input.Scope.TextOf(argument))).ToList();
+        var groups = call.Arguments.Select(argument => _groupTexts.IndexOf(_input.Scope.GetCanonicalText(argument))).ToList();
         if (groups.Count is 0 or > 31 || groups.Contains(-1))
         {
             throw SqlError.Of(SqlError.GroupingError, "GROUPING takes 1 to 31 expressions from the GROUP BY of its own query");
         }
 
-        var masks = _sets?.Select(ComputeMask).ToArray() ?? [0];
+        var masks = _groupingSets?.Select(ComputeMask).ToArray() ?? [0];
         return new Computed(
             ExpressionText.Of(call),
             [new ColumnReference(null, "$SET")],
@@ -150,13 +150,13 @@ internal sealed partial class HashAggregation
         }
     }
 
-    private bool IsBound(ColumnReference reference) => reference is { Source: null, Name: "WINDOWSTART" or "WINDOWEND" } && _window is not null;
+    private bool IsWindowBound(ColumnReference reference) => reference is { Source: null, Name: "WINDOWSTART" or "WINDOWEND" } && _window is not null;
 
-    private Accumulator[] Begin() => Array.ConvertAll(_calls, call => call.Begin());
+    private Accumulator[] CreateAccumulators() => Array.ConvertAll(_calls, call => call.Begin());
 
-    private object?[][] ArgumentBuffers() => Array.ConvertAll(_calls, call => new object?[call.Arguments.Length]);
+    private object?[][] CreateArgumentBuffers() => Array.ConvertAll(_calls, call => new object?[call.Arguments.Length]);
 
-    private void Add(Accumulator[] states, object?[] row, object?[][] arguments, Run.Holding reservation)
+    private void AccumulateRow(Accumulator[] states, object?[] row, object?[][] arguments, Run.Holding reservation)
     {
         for (var i = 0; i < states.Length; i++)
         {
@@ -164,10 +164,10 @@ internal sealed partial class HashAggregation
         }
     }
 
-    private object?[] Finish(object?[] key, Accumulator[] states, long? start, long? end) =>
+    private object?[] CreateResultRow(object?[] key, Accumulator[] states, long? start, long? end) =>
         [.. key.AsSpan(0, _groups.Length), .. states.Select(state => state.Result()), start, end];
 
-    private async IAsyncEnumerable<object?[]> ReadAsync()
+    private async IAsyncEnumerable<object?[]> ReadGroupsAsync()
     {
         using var reservation = _run.Hold();
         Groups groups;
@@ -177,14 +177,14 @@ internal sealed partial class HashAggregation
         }
         else
         {
-            groups = await GroupAsync(_input.Read(), reservation);
+            groups = await GroupRowsAsync(_input.Read(), reservation);
         }
 
         if (groups.Count == 0 && _window is null)
         {
-            foreach (var key in KeysWithoutRows())
+            foreach (var key in GetKeysForEmptyInput())
             {
-                groups[key] = Begin();
+                groups[key] = CreateAccumulators();
             }
         }
 
@@ -194,7 +194,7 @@ internal sealed partial class HashAggregation
             _run.Cancellation.ThrowIfCancellationRequested();
             var setOrWindowStart = key.Length > _groups.Length ? (long?)key[^1] : null;
             var windowEnd = _window is null ? null : setOrWindowStart + (long)_window.Size.TotalMilliseconds;
-            yield return Finish(key, states, setOrWindowStart, windowEnd);
+            yield return CreateResultRow(key, states, setOrWindowStart, windowEnd);
         }
     }
 
@@ -218,47 +218,47 @@ internal sealed partial class HashAggregation
     }
 
     /// <summary>A grouping set without expressions has a group even where there are no rows.</summary>
-    private IEnumerable<object?[]> KeysWithoutRows()
+    private IEnumerable<object?[]> GetKeysForEmptyInput()
     {
-        if (_sets is null)
+        if (_groupingSets is null)
         {
             object?[] emptyKey = [];
             return _groups.Length == 0 ? [emptyKey] : [];
         }
 
-        var emptySets = Enumerable.Range(0, _sets.Length).Where(set => !_sets[set].Contains(true));
+        var emptySets = Enumerable.Range(0, _groupingSets.Length).Where(set => !_groupingSets[set].Contains(true));
         return emptySets.Select(set => (object?[])[.. new object?[_groups.Length], (long)set]);
     }
 
-    private async Task<Groups> GroupAsync(IAsyncEnumerable<object?[]> rows, Run.Holding reservation, Groups? existingGroups = null)
+    private async Task<Groups> GroupRowsAsync(IAsyncEnumerable<object?[]> rows, Run.Holding reservation, Groups? existingGroups = null)
     {
-        var timeOf = _window is null ? null : _input.TimeFor("WINDOW");
+        var timeOf = _window is null ? null : _input.CreateTimeExtractor("WINDOW");
         var groups = existingGroups ?? new Groups(RowEqualityComparer.Instance);
-        var arguments = ArgumentBuffers();
-        var hasWindowOrSet = _window is not null || _sets is not null;
+        var arguments = CreateArgumentBuffers();
+        var hasWindowOrSet = _window is not null || _groupingSets is not null;
         var keyLength = hasWindowOrSet ? _groups.Length + 1 : _groups.Length;
         var values = new object?[keyLength];
         await foreach (var row in rows)
         {
-            Parts.ValuesOf(_groups, row, values);
+            Parts.EvaluateAll(_groups, row, values);
             if (timeOf is not null)
             {
-                foreach (var start in StartsAt(timeOf(row) ?? 0, _window!))
+                foreach (var start in GetWindowStarts(timeOf(row) ?? 0, _window!))
                 {
                     values[^1] = start;
                     AddToGroup(values, row);
                 }
             }
-            else if (_sets is null)
+            else if (_groupingSets is null)
             {
                 AddToGroup(values, row);
             }
 
-            if (_sets is not null)
+            if (_groupingSets is not null)
             {
-                for (var set = 0; set < _sets.Length; set++)
+                for (var set = 0; set < _groupingSets.Length; set++)
                 {
-                    AddToGroup(KeyIn(set, values), row);
+                    AddToGroup(CreateGroupingSetKey(set, values), row);
                 }
             }
         }
@@ -270,27 +270,27 @@ internal sealed partial class HashAggregation
             if (!groups.TryGetValue(key, out var states))
             {
                 reservation.Add(key, (_calls.Length + 1L) * Sizes.State);
-                states = Begin();
+                states = CreateAccumulators();
                 // The key is copied, because its array is reused for the next row.
                 groups[[.. key]] = states;
             }
 
-            Add(states, row, arguments, reservation);
+            AccumulateRow(states, row, arguments, reservation);
         }
     }
 
-    private object?[] KeyIn(int set, object?[] values) => [.. _sets![set].Select((isInSet, index) => isInSet ? values[index] : null), (long)set];
+    private object?[] CreateGroupingSetKey(int set, object?[] values) => [.. _groupingSets![set].Select((isInSet, index) => isInSet ? values[index] : null), (long)set];
 
     /// <summary>
     /// Groups rows into session windows. A session continues as long as the next row is within the gap, so the rows are sorted by time first.
     /// </summary>
-    private async IAsyncEnumerable<object?[]> SessionsAsync()
+    private async IAsyncEnumerable<object?[]> ReadSessionsAsync()
     {
         using var reservation = _run.Hold();
-        var timeOf = _input.TimeFor("WINDOW");
-        var arguments = ArgumentBuffers();
-        var rows = await Parts.ListAsync(_input, reservation, _run);
-        foreach (var group in rows.GroupBy(row => Parts.ValuesOf(_groups, row), RowEqualityComparer.Instance))
+        var timeOf = _input.CreateTimeExtractor("WINDOW");
+        var arguments = CreateArgumentBuffers();
+        var rows = await Parts.LoadAllRowsAsync(_input, reservation, _run);
+        foreach (var group in rows.GroupBy(row => Parts.EvaluateAll(_groups, row), RowEqualityComparer.Instance))
         {
             var session = default(Accumulator[]);
             var start = 0L;
@@ -299,21 +299,21 @@ internal sealed partial class HashAggregation
             {
                 if (session is not null && time - end > _window!.Size.TotalMilliseconds)
                 {
-                    yield return Finish(group.Key, session, start, end);
+                    yield return CreateResultRow(group.Key, session, start, end);
                     session = null;
                 }
 
                 if (session is null)
                 {
                     start = time;
-                    session = Begin();
+                    session = CreateAccumulators();
                 }
 
                 end = time;
-                Add(session, row, arguments, reservation);
+                AccumulateRow(session, row, arguments, reservation);
             }
 
-            yield return Finish(group.Key, session!, start, end);
+            yield return CreateResultRow(group.Key, session!, start, end);
         }
     }
 }

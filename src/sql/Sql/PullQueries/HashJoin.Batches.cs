@@ -8,11 +8,11 @@ namespace Milena.Sql.PullQueries;
 internal sealed partial class HashJoin
 {
     private readonly List<(Expression Left, Expression Right)> _keys = [];
-    private readonly List<Expression> _others = [];
+    private readonly List<Expression> _residualExpressions = [];
     private (VectorFunction[] Left, VectorFunction[] Right, VectorFunction[] Others)? _vectors;
 
     /// <summary>Whether the keys are equal exactly if their codes are, without the casts of the dialect.</summary>
-    private bool HasPlainKeys() => _keys.Count > 0 && _keys.TrueForAll(key =>
+    private bool CanCompareKeysWithoutCasts() => _keys.Count > 0 && _keys.TrueForAll(key =>
     {
         var left = _functions.CreateCompiler(_left.Scope).Compile(key.Left).Type;
         var right = _functions.CreateCompiler(_right.Scope).Compile(key.Right).Type;
@@ -21,7 +21,7 @@ internal sealed partial class HashJoin
 
     private async Task<IReadOnlyList<IAsyncEnumerable<Batch>>> SplitBatchesAsync(bool keepsPartitions, CancellationToken cancellation)
     {
-        var holdsLeft = await HoldsLeftAsync();
+        var holdsLeft = await ShouldHoldLeftAsync();
         var buildSide = holdsLeft ? _left : _right;
         var probeSide = holdsLeft ? _right : _left;
         if (probeSide.Batches is null || !CanJoinBatches(holdsLeft))
@@ -32,7 +32,7 @@ internal sealed partial class HashJoin
         _vectors ??= (
             [.. _keys.Select(key => key.Left).Select(new VectorCompiler(_left.Scope, _functions).Compile)],
             [.. _keys.Select(key => key.Right).Select(new VectorCompiler(_right.Scope, _functions).Compile)],
-            [.. _others.Select(new VectorCompiler(Rows.Scope, _functions).Compile)]);
+            [.. _residualExpressions.Select(new VectorCompiler(Rows.Scope, _functions).Compile)]);
         var (leftKeys, rightKeys, others) = _vectors.Value;
         var buildKeys = holdsLeft ? leftKeys : rightKeys;
         var probeKeys = holdsLeft ? rightKeys : leftKeys;
@@ -43,7 +43,7 @@ internal sealed partial class HashJoin
         var pieces = await Parts.ReduceAsync(splitBuildSide, part => JoinTable.CollectAsync(part, owner.Held, _run), _run);
         var table = new JoinTable(
             [.. pieces.SelectMany(part => part)], buildSide.Scope.Columns.Count, buildKeys, owner.Held, _run);
-        var buildRows = new Lazy<HeldSide>(() => RowsOf(table, owner));
+        var buildRows = new Lazy<HeldSide>(() => ConvertToRows(table, owner));
         if (!table.IsIndexed)
         {
             // Convert at once: keys that fail must be reported even if no row is streamed.
@@ -60,16 +60,16 @@ internal sealed partial class HashJoin
             using var scratch = new Scratch(_run.Memory);
             await foreach (var batch in part)
             {
-                if (batch is not ColumnBatch columns || table.Find(columns, probeKeys) is not { } matches)
+                if (batch is not ColumnBatch columns || table.FindFirstMatches(columns, probeKeys) is not { } matches)
                 {
                     yield return new RowBatch(JoinRowsAsync(batch.ReadRows(), buildRows, partCancellation));
                     continue;
                 }
 
-                foreach (var joined in table.Join(columns, matches, holdsLeft, Keeps(!holdsLeft), scratch))
+                foreach (var joined in table.Join(columns, matches, holdsLeft, KeepsUnmatchedRows(!holdsLeft), scratch))
                 {
                     partCancellation.ThrowIfCancellationRequested();
-                    if (BatchSteps.Filter(joined, others, _conditions, _run) is { } result)
+                    if (BatchSteps.Filter(joined, others, _residualConditions, _run) is { } result)
                     {
                         yield return result;
                     }
@@ -80,15 +80,15 @@ internal sealed partial class HashJoin
 
     private bool CanJoinBatches(bool holdsLeft)
     {
-        var preservesBuildSide = Keeps(holdsLeft);
-        var isOuterJoinWithResidual = Keeps(!holdsLeft) && _others.Count > 0;
+        var preservesBuildSide = KeepsUnmatchedRows(holdsLeft);
+        var isOuterJoinWithResidual = KeepsUnmatchedRows(!holdsLeft) && _residualExpressions.Count > 0;
         var isWindowed = _clause.Before is not null;
         if (preservesBuildSide || isOuterJoinWithResidual || isWindowed)
         {
             return false;
         }
 
-        return HasPlainKeys();
+        return CanCompareKeysWithoutCasts();
     }
 
     /// <remarks>Most records that take the row path are dropped, so the held side is converted only when a row arrives.</remarks>
@@ -98,7 +98,7 @@ internal sealed partial class HashJoin
         await using var enumerator = rows.GetAsyncEnumerator(CancellationToken.None);
         if (await enumerator.MoveNextAsync())
         {
-            await foreach (var row in JoinAsync(ReadFromCurrentAsync(), table.Value, cancellation))
+            await foreach (var row in ProbeAsync(ReadFromCurrentAsync(), table.Value, cancellation))
             {
                 yield return row;
             }
@@ -115,17 +115,17 @@ internal sealed partial class HashJoin
     }
 
     /// <returns>A side without readers of its own, so that only the owner releases the memory.</returns>
-    private HeldSide RowsOf(JoinTable table, HeldSide owner)
+    private HeldSide ConvertToRows(JoinTable table, HeldSide owner)
     {
         var rows = new List<object?[]>();
-        foreach (var row in table.Rows())
+        foreach (var row in table.EnumerateRows())
         {
             owner.Held.Grow(Sizes.Entry + Sizes.Of(row));
             rows.Add(row);
         }
 
         var side = new HeldSide(owner.IsLeft, owner.Held);
-        side.Fill(rows, this);
+        side.BuildIndex(rows, this);
         return side;
     }
 }

@@ -17,9 +17,9 @@ internal sealed partial class HashJoin
     private readonly JoinClause _clause;
     private readonly FunctionCatalog _functions;
     private readonly Run _run;
-    private readonly List<(Compiled Left, Compiled Right)> _equal = [];
-    private readonly List<Compiled> _conditions = [];
-    private readonly Func<object?[], object?[], bool> _isNear;
+    private readonly List<(Compiled Left, Compiled Right)> _compiledKeys = [];
+    private readonly List<Compiled> _residualConditions = [];
+    private readonly Func<object?[], object?[], bool> _isWithinWindow;
 
     /// <param name="on">The parts of the join condition, with their names resolved.</param>
     public HashJoin(Relation left, Relation right, JoinClause clause, IEnumerable<Expression> on, FunctionCatalog functions, Run run)
@@ -46,19 +46,19 @@ internal sealed partial class HashJoin
             var compiled = compiler.Condition(condition);
             if (!TryAddJoinKey(condition))
             {
-                _conditions.Add(compiled);
-                _others.Add(condition);
+                _residualConditions.Add(compiled);
+                _residualExpressions.Add(condition);
             }
         }
 
-        _isNear = Nearness();
+        _isWithinWindow = CreateWindowTest();
     }
 
     /// <summary>The columns of both sides.</summary>
     public Relation Rows { get; }
 
     /// <returns>Null unless the condition is an equality between a value of the left side and one of the right.</returns>
-    public static (Expression Left, Expression Right)? SidesOf(Expression condition, Scope left, Scope right)
+    public static (Expression Left, Expression Right)? SplitEquality(Expression condition, Scope left, Scope right)
     {
         if (condition is not Binary { Operator: "=" } equality)
         {
@@ -78,12 +78,12 @@ internal sealed partial class HashJoin
         return null;
 
         static bool UsesOnly(Expression expression, Scope side, Scope other) =>
-            Names.ColumnsOf(expression) is { Count: > 0 } columns && columns.TrueForAll(column => side.Has(column) && !other.Has(column));
+            Names.GetColumnReferences(expression) is { Count: > 0 } columns && columns.TrueForAll(column => side.HasColumn(column) && !other.HasColumn(column));
     }
 
     /// <summary>Joins each left row with the rows that a query or function gives for it.</summary>
     /// <param name="outer">The columns of the left side that the right one uses.</param>
-    public static Relation Lateral(
+    public static Relation JoinLateral(
         Relation left, Relation right, OuterColumns outer, bool keepsLeft, IEnumerable<Expression> on, FunctionCatalog functions, Run run)
     {
         var scope = new Scope([.. left.Scope.Columns, .. right.Scope.Columns]);
@@ -95,12 +95,12 @@ internal sealed partial class HashJoin
         {
             await foreach (var row in left.Read())
             {
-                outer.Values = Parts.ValuesOf(arguments, row);
+                outer.Values = Parts.EvaluateAll(arguments, row);
                 var hasMatch = false;
                 await foreach (var rightRow in right.Read())
                 {
                     object?[] joined = [.. row, .. rightRow];
-                    if (AllHold(conditions, joined, run))
+                    if (AreAllSatisfied(conditions, joined, run))
                     {
                         hasMatch = true;
                         yield return joined;
@@ -115,11 +115,11 @@ internal sealed partial class HashJoin
         }
     }
 
-    private static bool AllHold(List<Compiled> conditions, object?[] row, Run run)
+    private static bool AreAllSatisfied(List<Compiled> conditions, object?[] row, Run run)
     {
         foreach (var condition in conditions)
         {
-            if (!Planner.Holds(condition, row, run.Report))
+            if (!Planner.IsSatisfied(condition, row, run.Report))
             {
                 return false;
             }
@@ -130,7 +130,7 @@ internal sealed partial class HashJoin
 
     private bool TryAddJoinKey(Expression condition)
     {
-        if (SidesOf(condition, _left.Scope, _right.Scope) is not { } operands)
+        if (SplitEquality(condition, _left.Scope, _right.Scope) is not { } operands)
         {
             return false;
         }
@@ -142,21 +142,21 @@ internal sealed partial class HashJoin
             return false;
         }
 
-        _equal.Add(hashKeys);
+        _compiledKeys.Add(hashKeys);
         _keys.Add(operands);
         return true;
     }
 
     /// <summary>Returns a test for whether the right row's time is within the WITHIN interval of the left row's.</summary>
-    private Func<object?[], object?[], bool> Nearness()
+    private Func<object?[], object?[], bool> CreateWindowTest()
     {
         if (_clause.Before is not { } before || _clause.After is not { } after)
         {
             return (_, _) => true;
         }
 
-        var getLeftTime = _left.TimeFor("WITHIN");
-        var getRightTime = _right.TimeFor("WITHIN");
+        var getLeftTime = _left.CreateTimeExtractor("WITHIN");
+        var getRightTime = _right.CreateTimeExtractor("WITHIN");
         return (leftRow, rightRow) =>
         {
             if (getRightTime(rightRow) is not { } rightTime || getLeftTime(leftRow) is not { } leftTime)
@@ -169,7 +169,7 @@ internal sealed partial class HashJoin
         };
     }
 
-    private bool Keeps(bool isLeft) => _clause.Kind switch
+    private bool KeepsUnmatchedRows(bool isLeft) => _clause.Kind switch
     {
         "OUTER" => true,
         "LEFT" => isLeft,
@@ -177,43 +177,43 @@ internal sealed partial class HashJoin
         _ => false,
     };
 
-    private async Task<bool> HoldsLeftAsync() => _functions.Dialect.Rules.ReordersJoins && await _left.CountAsync() < await _right.CountAsync();
+    private async Task<bool> ShouldHoldLeftAsync() => _functions.Dialect.Rules.ReordersJoins && await _left.CountAsync() < await _right.CountAsync();
 
     private async Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> SplitAsync(bool keepsPartitions, CancellationToken cancellation)
     {
-        var holdsLeft = await HoldsLeftAsync();
+        var holdsLeft = await ShouldHoldLeftAsync();
         var buildSide = holdsLeft ? _left : _right;
         var probeSide = holdsLeft ? _right : _left;
         var table = new HeldSide(holdsLeft, _run.Hold());
-        table.Fill(await Parts.ListAsync(buildSide, table.Held, _run), this);
+        table.BuildIndex(await Parts.LoadAllRowsAsync(buildSide, table.Held, _run), this);
 
         // The unmatched build rows are known only after the whole probe side was read, so they need a single reader.
-        var parts = Keeps(holdsLeft) ? [probeSide.Read()] : await probeSide.SplitAsync(keepsPartitions, cancellation);
+        var parts = KeepsUnmatchedRows(holdsLeft) ? [probeSide.Read()] : await probeSide.SplitAsync(keepsPartitions, cancellation);
         table.Readers = parts.Count;
-        return [.. parts.Select(part => JoinAsync(part, table, cancellation))];
+        return [.. parts.Select(part => ProbeAsync(part, table, cancellation))];
     }
 
-    private async IAsyncEnumerable<object?[]> JoinAsync(
+    private async IAsyncEnumerable<object?[]> ProbeAsync(
         IAsyncEnumerable<object?[]> part, HeldSide table, [EnumeratorCancellation] CancellationToken cancellation)
     {
         using var readerLease = table;
         var leftNulls = new object?[_left.Scope.Columns.Count];
         var rightNulls = new object?[_right.Scope.Columns.Count];
-        var isMatched = Keeps(table.IsLeft) ? new bool[table.Rows.Count] : null;
-        var key = new object?[_equal.Count];
-        var keepsUnmatchedProbeRows = Keeps(!table.IsLeft);
+        var isMatched = KeepsUnmatchedRows(table.IsLeft) ? new bool[table.Rows.Count] : null;
+        var key = new object?[_compiledKeys.Count];
+        var keepsUnmatchedProbeRows = KeepsUnmatchedRows(!table.IsLeft);
         await foreach (var row in part)
         {
             var hasMatch = false;
-            var hasKey = TryKey(row, !table.IsLeft, key);
-            var firstMatch = hasKey ? table.First(key) : -1;
-            for (var index = firstMatch; index >= 0; index = table.Next(index))
+            var hasKey = TryComputeKey(row, !table.IsLeft, key);
+            var firstMatch = hasKey ? table.FindFirstMatch(key) : -1;
+            for (var index = firstMatch; index >= 0; index = table.FindNextMatch(index))
             {
                 cancellation.ThrowIfCancellationRequested();
                 var left = table.IsLeft ? table.Rows[index] : row;
                 var right = table.IsLeft ? row : table.Rows[index];
                 object?[] joined = [.. left, .. right];
-                if (_isNear(left, right) && AllHold(_conditions, joined, _run))
+                if (_isWithinWindow(left, right) && AreAllSatisfied(_residualConditions, joined, _run))
                 {
                     hasMatch = true;
                     isMatched?[index] = true;
@@ -242,16 +242,16 @@ internal sealed partial class HashJoin
     }
 
     /// <returns>False if one of the values is null, because null equals nothing.</returns>
-    private bool TryKey(object?[] row, bool isLeft, object?[] key)
+    private bool TryComputeKey(object?[] row, bool isLeft, object?[] key)
     {
         for (var i = 0; i < key.Length; i++)
         {
-            var expression = isLeft ? _equal[i].Left : _equal[i].Right;
-            key[i] = Planner.Try(expression, row);
+            var expression = isLeft ? _compiledKeys[i].Left : _compiledKeys[i].Right;
+            key[i] = Planner.EvaluateOrNull(expression, row);
             if (key[i] is null)
             {
                 // An outer side keeps its unmatched rows, so they do not count as dropped.
-                if (!Keeps(isLeft))
+                if (!KeepsUnmatchedRows(isLeft))
                 {
                     _run.Report(RowProblems.TakeFailure(row, null));
                 }
@@ -266,9 +266,9 @@ internal sealed partial class HashJoin
     /// <summary>The build side. Rows with equal keys form a chain, in input order. Each reader disposes it once.</summary>
     private sealed class HeldSide(bool isLeft, Run.Holding reservation) : IDisposable
     {
-        private readonly Dictionary<object?[], int> _first = new(RowEqualityComparer.Instance);
-        private int[] _next = [];
-        private int _done;
+        private readonly Dictionary<object?[], int> _chainHeads = new(RowEqualityComparer.Instance);
+        private int[] _nextInChain = [];
+        private int _finishedReaders;
 
         public bool IsLeft => isLeft;
 
@@ -278,34 +278,34 @@ internal sealed partial class HashJoin
 
         public int Readers { get; set; }
 
-        public void Fill(List<object?[]> rows, HashJoin join)
+        public void BuildIndex(List<object?[]> rows, HashJoin join)
         {
             Rows = rows;
-            _next = new int[rows.Count];
+            _nextInChain = new int[rows.Count];
             for (var index = rows.Count - 1; index >= 0; index--)
             {
-                var key = new object?[join._equal.Count];
-                if (join.TryKey(rows[index], isLeft, key))
+                var key = new object?[join._compiledKeys.Count];
+                if (join.TryComputeKey(rows[index], isLeft, key))
                 {
-                    _next[index] = First(key);
-                    var isNewKey = _next[index] < 0;
+                    _nextInChain[index] = FindFirstMatch(key);
+                    var isNewKey = _nextInChain[index] < 0;
                     if (isNewKey)
                     {
                         reservation.Grow(Sizes.Entry + Sizes.Of(key));
                     }
 
-                    _first[key] = index;
+                    _chainHeads[key] = index;
                 }
             }
         }
 
-        public int First(object?[] key) => _first.GetValueOrDefault(key, -1);
+        public int FindFirstMatch(object?[] key) => _chainHeads.GetValueOrDefault(key, -1);
 
-        public int Next(int index) => _next[index];
+        public int FindNextMatch(int index) => _nextInChain[index];
 
         public void Dispose()
         {
-            if (Interlocked.Increment(ref _done) == Readers)
+            if (Interlocked.Increment(ref _finishedReaders) == Readers)
             {
                 reservation.Dispose();
             }

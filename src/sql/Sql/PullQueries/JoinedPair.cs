@@ -23,11 +23,11 @@ internal sealed class JoinedPair(FromNode left, FromNode right, JoinClause claus
         // WHERE cannot be pushed down to a side whose missing rows become nulls.
         foreach (var condition in conditions)
         {
-            if (left.Decides(condition) && !keepsRight)
+            if (left.CanEvaluate(condition) && !keepsRight)
             {
                 leftFilters.Add(condition);
             }
-            else if (right.Decides(condition) && !keepsLeft)
+            else if (right.CanEvaluate(condition) && !keepsLeft)
             {
                 rightFilters.Add(condition);
             }
@@ -44,11 +44,11 @@ internal sealed class JoinedPair(FromNode left, FromNode right, JoinClause claus
         // ON cannot be pushed down to a side whose rows are all kept.
         foreach (var condition in on)
         {
-            if (reordersJoins && left.Decides(condition) && !keepsLeft)
+            if (reordersJoins && left.CanEvaluate(condition) && !keepsLeft)
             {
                 leftFilters.Add(condition);
             }
-            else if (reordersJoins && right.Decides(condition) && !keepsRight)
+            else if (reordersJoins && right.CanEvaluate(condition) && !keepsRight)
             {
                 rightFilters.Add(condition);
             }
@@ -69,7 +69,7 @@ internal sealed class JoinedPair(FromNode left, FromNode right, JoinClause claus
         Relation joined;
         if (right.Lateral is { } outer)
         {
-            joined = HashJoin.Lateral(leftRows, rightRows, outer, keepsLeft, joinConditions, functions, run);
+            joined = HashJoin.JoinLateral(leftRows, rightRows, outer, keepsLeft, joinConditions, functions, run);
         }
         else
         {

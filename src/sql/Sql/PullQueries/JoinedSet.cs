@@ -10,10 +10,10 @@ namespace Milena.Sql.PullQueries;
 /// </summary>
 internal sealed class JoinedSet : FromNode
 {
-    private static readonly JoinClause Inner = new("INNER", new SourceReference("", null), null, null, null, new Literal(true));
+    private static readonly JoinClause InnerJoin = new("INNER", new SourceReference("", null), null, null, null, new Literal(true));
 
     private readonly List<FromNode> _members;
-    private readonly List<Expression> _on;
+    private readonly List<Expression> _joinConditions;
     private readonly FunctionCatalog _functions;
     private readonly Run _run;
 
@@ -21,7 +21,7 @@ internal sealed class JoinedSet : FromNode
         : base(new Scope([.. members.SelectMany(member => member.Scope.Columns)]), [.. members.SelectMany(member => member.Selectable)])
     {
         _members = members;
-        _on = on;
+        _joinConditions = on;
         _functions = functions;
         _run = run;
     }
@@ -41,7 +41,7 @@ internal sealed class JoinedSet : FromNode
             if (node is JoinedSet nested)
             {
                 members.AddRange(nested._members);
-                conditions.AddRange(nested._on);
+                conditions.AddRange(nested._joinConditions);
             }
             else
             {
@@ -55,23 +55,23 @@ internal sealed class JoinedSet : FromNode
 
     public override Relation Filter(IReadOnlyList<Expression> conditions)
     {
-        List<Expression> pendingConditions = [.. _on, .. conditions];
+        List<Expression> pendingConditions = [.. _joinConditions, .. conditions];
         var remaining = _members[1..];
-        var rows = _members[0].Filter(TakeConditions(_members[0].Decides));
+        var rows = _members[0].Filter(TakeConditions(_members[0].CanEvaluate));
         while (remaining.Count > 0)
         {
             var joinedScope = rows.Scope;
             var next = ChooseNextMember(remaining, joinedScope, pendingConditions);
             remaining.Remove(next);
-            var right = next.Filter(TakeConditions(next.Decides));
-            var on = TakeConditions(condition => Names.ColumnsOf(condition).TrueForAll(column => joinedScope.Has(column) || next.Scope.Has(column)));
+            var right = next.Filter(TakeConditions(next.CanEvaluate));
+            var on = TakeConditions(condition => Names.GetColumnReferences(condition).TrueForAll(column => joinedScope.HasColumn(column) || next.Scope.HasColumn(column)));
             if (next.Lateral is { } outer)
             {
-                rows = HashJoin.Lateral(rows, right, outer, keepsLeft: false, on, _functions, _run);
+                rows = HashJoin.JoinLateral(rows, right, outer, keepsLeft: false, on, _functions, _run);
             }
             else
             {
-                rows = new HashJoin(rows, right, Inner, on, _functions, _run).Rows;
+                rows = new HashJoin(rows, right, InnerJoin, on, _functions, _run).Rows;
             }
         }
 
@@ -92,9 +92,9 @@ internal sealed class JoinedSet : FromNode
         return candidates.Find(HasJoinKey) ?? candidates[0];
 
         bool HasLateralInputs(FromNode member) =>
-            member.Lateral is null || member.Lateral.Arguments.SelectMany(Names.ColumnsOf).All(joinedScope.Has);
+            member.Lateral is null || member.Lateral.Arguments.SelectMany(Names.GetColumnReferences).All(joinedScope.HasColumn);
 
         bool HasJoinKey(FromNode member) =>
-            conditions.Exists(condition => HashJoin.SidesOf(condition, joinedScope, member.Scope) is not null);
+            conditions.Exists(condition => HashJoin.SplitEquality(condition, joinedScope, member.Scope) is not null);
     }
 }

@@ -30,7 +30,7 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
             _ => false,
         };
         var isKeyedTable = source.IsTable && source.Keys.Count > 0;
-        return isKeyedTable && hasOneEncoding ? Encode() : null;
+        return isKeyedTable && hasOneEncoding ? EncodeKeys() : null;
     }
 
     /// <summary>As <see cref="Find"/>, for the key index of a stream or table: only where any producer writes equal values as equal bytes.</summary>
@@ -43,7 +43,7 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
 
         try
         {
-            var keys = Encode();
+            var keys = EncodeKeys();
             var fitsIndex = keys is { Count: > 0 } && keys.TrueForAll(key => key.Length <= KeyIndexes.MaxKeyBytes);
             return fitsIndex ? keys : null;
         }
@@ -58,9 +58,9 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
     /// Whether the conditions name the keys of a table, or one end of a range of string keys. If table scans are disabled, only
     /// such queries are allowed.
     /// </summary>
-    public bool NamesKeys()
+    public bool HasKeyConditions()
     {
-        if (source.Keys.All(column => conditions.Any(condition => ValuesOf(condition, column) is not null)))
+        if (source.Keys.All(column => conditions.Any(condition => FindPossibleValues(condition, column) is not null)))
         {
             return true;
         }
@@ -70,7 +70,7 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
             return false;
         }
 
-        var allowsRangeScans = !Run.IsOff(functions.Settings, "ksql.query.pull.range.scan.enabled");
+        var allowsRangeScans = !Run.IsSettingDisabled(functions.Settings, "ksql.query.pull.range.scan.enabled");
         return allowsRangeScans && conditions.Count(condition => IsRangeBound(condition, keyColumn)) == 1;
     }
 
@@ -81,20 +81,20 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
     /// <returns>Null unless the column is on one side of the comparison, and a key value on the other.</returns>
     private object? FindComparedValue(Binary comparison, Column column)
     {
-        if (IsColumn(comparison.Left, column) && Value(comparison.Right, column.Type) is { } value)
+        if (IsColumn(comparison.Left, column) && EvaluateKeyValue(comparison.Right, column.Type) is { } value)
         {
             return value;
         }
 
-        return IsColumn(comparison.Right, column) ? Value(comparison.Left, column.Type) : null;
+        return IsColumn(comparison.Right, column) ? EvaluateKeyValue(comparison.Left, column.Type) : null;
     }
 
-    private List<byte[]>? Encode()
+    private List<byte[]>? EncodeKeys()
     {
         List<object?[]> keys = [[]];
         foreach (var column in source.Keys)
         {
-            var values = conditions.Select(condition => ValuesOf(condition, column)).FirstOrDefault(values => values is not null);
+            var values = conditions.Select(condition => FindPossibleValues(condition, column)).FirstOrDefault(values => values is not null);
             if (values is null || keys.Count * values.Count > MaxKeys)
             {
                 return null;
@@ -118,14 +118,14 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
         });
     }
 
-    private static List<object> Different(IEnumerable<object> values) => [.. values.DistinctBy(value => new SqlKey([value]))];
+    private static List<object> RemoveDuplicates(IEnumerable<object> values) => [.. values.DistinctBy(value => new SqlKey([value]))];
 
-    private static bool IsOfRow(Expression expression) => expression.All.Any(part => part is ColumnReference or Computed or Lambda or SubQuery);
+    private static bool DependsOnRow(Expression expression) => expression.All.Any(part => part is ColumnReference or Computed or Lambda or SubQuery);
 
     /// <summary>The value as a key column has it; null unless the type is one whose equal values have equal bytes.</summary>
-    private object? AsKey(object? value, SqlType valueType, SqlType keyType) => AsRecordKey(value, functions.Dialect.RecordTypeOf(valueType), keyType);
+    private object? ToKeyValue(object? value, SqlType valueType, SqlType keyType) => ToRecordKeyValue(value, functions.Dialect.RecordTypeOf(valueType), keyType);
 
-    private static object? AsRecordKey(object? value, SqlType valueType, SqlType keyType) => value switch
+    private static object? ToRecordKeyValue(object? value, SqlType valueType, SqlType keyType) => value switch
     {
         string when keyType == SqlType.String && valueType == keyType => value,
         int or long when valueType != SqlType.Integer && valueType != SqlType.Bigint => valueType == keyType ? value : null,
@@ -141,17 +141,17 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
         && (reference.Source is null || reference.Source == name);
 
     /// <returns>All values of the column that can satisfy the condition; null if they are unknown.</returns>
-    private List<object>? ValuesOf(Expression condition, Column column)
+    private List<object>? FindPossibleValues(Expression condition, Column column)
     {
         switch (condition)
         {
             case Binary { Operator: "=" } equality when FindComparedValue(equality, column) is { } value:
                 return [value];
-            case Binary { Operator: "OR" } either when ValuesOf(either.Left, column) is { } left && ValuesOf(either.Right, column) is { } right:
-                return Different(left.Concat(right));
+            case Binary { Operator: "OR" } either when FindPossibleValues(either.Left, column) is { } left && FindPossibleValues(either.Right, column) is { } right:
+                return RemoveDuplicates(left.Concat(right));
             case In list when IsColumn(list.Value, column):
-                var values = list.Values.Select(expression => Value(expression, column.Type)).ToList();
-                return values.Contains(null) ? null : Different(values!);
+                var values = list.Values.Select(expression => EvaluateKeyValue(expression, column.Type)).ToList();
+                return values.Contains(null) ? null : RemoveDuplicates(values!);
             case Quantified { Operator: "=", IsAll: false } any when IsColumn(any.Value, column):
                 return EvaluateKeyArray(any.Array, column.Type);
             default:
@@ -161,23 +161,23 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
 
     private List<object>? EvaluateKeyArray(Expression expression, SqlType keyType)
     {
-        if (IsOfRow(expression))
+        if (DependsOnRow(expression))
         {
             return null;
         }
 
-        var constant = Constant(expression, new ArrayType(keyType));
+        var constant = CompileConstant(expression, new ArrayType(keyType));
         if (constant is not { Type: ArrayType arrayType } || constant.Evaluate([]) is not List<object?> items)
         {
             return null;
         }
 
-        var keys = items.ConvertAll(item => AsKey(item, arrayType.Item, keyType));
-        return keys.Contains(null) ? null : Different(keys!);
+        var keys = items.ConvertAll(item => ToKeyValue(item, arrayType.Item, keyType));
+        return keys.Contains(null) ? null : RemoveDuplicates(keys!);
     }
 
     /// <summary>A value that the dialect has marked as a constant. One without a type gets the given one.</summary>
-    private Compiled? Constant(Expression expression, SqlType type) => _compiler.Compile(expression) switch
+    private Compiled? CompileConstant(Expression expression, SqlType type) => _compiler.Compile(expression) switch
     {
         { IsUntyped: true } untyped => untyped.As(type),
         { IsConstant: true } constant => constant,
@@ -185,9 +185,9 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
     };
 
     /// <returns>Null if the expression depends on the row, or may equal several values of the type.</returns>
-    private object? Value(Expression expression, SqlType type)
+    private object? EvaluateKeyValue(Expression expression, SqlType type)
     {
-        if (IsOfRow(expression))
+        if (DependsOnRow(expression))
         {
             return null;
         }
@@ -198,12 +198,12 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
             var acceptsAnyText = type == SqlType.String || type == SqlType.Bytes;
             var isNonIntegerText = expression is Literal { Value: string text } && !long.TryParse(text, null, out _);
             var canCast = acceptsAnyText || !isNonIntegerText;
-            if (!canCast || Constant(expression, type) is not { Type: { } constantType } constant)
+            if (!canCast || CompileConstant(expression, type) is not { Type: { } constantType } constant)
             {
                 return null;
             }
 
-            return AsKey(constant.Evaluate([]), constantType, type);
+            return ToKeyValue(constant.Evaluate([]), constantType, type);
         }
 
         // A scan calls a function such as RANDOM for each row of a stream. TO_BYTES is the only way to write bytes.
@@ -221,7 +221,7 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
         }
 
         // A double zero has two encodings: 0.0 and -0.0.
-        var keyValue = Planner.Try(value.As(type), []);
+        var keyValue = Planner.EvaluateOrNull(value.As(type), []);
         return keyValue is 0.0 ? null : keyValue;
     }
 }

@@ -15,8 +15,8 @@ internal sealed class MergedColumns : FromNode
 
     private MergedColumns(JoinedPair join, List<ColumnPair> pairs, bool prefersRight, FunctionCatalog functions, Run run)
         : base(
-            ScopeOf(join.Scope, pairs),
-            [.. pairs.Select(pair => pair.Merged), .. join.Selectable.Where(column => !IsIn(pairs, column))])
+            AddMergedColumns(join.Scope, pairs),
+            [.. pairs.Select(pair => pair.Merged), .. join.Selectable.Where(column => !IsPaired(pairs, column))])
     {
         _join = join;
         _pairs = pairs;
@@ -33,26 +33,26 @@ internal sealed class MergedColumns : FromNode
         var pairs = new List<ColumnPair>();
         foreach (var columnName in columnNames)
         {
-            var leftColumn = Find(left, columnName, "left");
-            var rightColumn = Find(right, columnName, "right");
+            var leftColumn = FindJoinColumn(left, columnName, "left");
+            var rightColumn = FindJoinColumn(right, columnName, "right");
             // Only the common type is needed here, so the values are placeholders.
-            var (type, _) = Unify(new(leftColumn.Type, _ => null), new(rightColumn.Type, _ => null), functions);
+            var (type, _) = UnifyTypes(new(leftColumn.Type, _ => null), new(rightColumn.Type, _ => null), functions);
             pairs.Add(new ColumnPair(leftColumn, rightColumn, new ScopeColumn(name, leftColumn.Name, type)));
         }
 
-        var on = pairs.ConvertAll(pair => new Binary("=", NameOf(pair.Left), NameOf(pair.Right)));
+        var on = pairs.ConvertAll(pair => new Binary("=", ToReference(pair.Left), ToReference(pair.Right)));
         return new MergedColumns(new JoinedPair(left, right, clause, on, functions, run), pairs, clause.Kind == "RIGHT", functions, run);
     }
 
     public override Relation Filter(IReadOnlyList<Expression> conditions)
     {
-        var rows = _join.Filter([.. conditions.Where(_join.Decides)]);
+        var rows = _join.Filter([.. conditions.Where(_join.CanEvaluate)]);
         var compiler = _functions.CreateCompiler(rows.Scope);
-        var sides = _pairs.ConvertAll(pair => Unify(compiler.Compile(NameOf(pair.Left)), compiler.Compile(NameOf(pair.Right)), _functions).Values);
+        var sides = _pairs.ConvertAll(pair => UnifyTypes(compiler.Compile(ToReference(pair.Left)), compiler.Compile(ToReference(pair.Right)), _functions).Values);
         var preferred = _prefersRight ? 1 : 0;
         var fallback = 1 - preferred;
-        var merged = rows.Map(ScopeOf(rows.Scope, _pairs).Columns, part => part.Select(AppendMergedValues));
-        var remainingConditions = conditions.Where(condition => !_join.Decides(condition));
+        var merged = rows.Map(AddMergedColumns(rows.Scope, _pairs).Columns, part => part.Select(AppendMergedValues));
+        var remainingConditions = conditions.Where(condition => !_join.CanEvaluate(condition));
         return Where(merged with { Selectable = Selectable }, remainingConditions, _functions, _run);
 
         object?[] AppendMergedValues(object?[] row) =>
@@ -62,22 +62,22 @@ internal sealed class MergedColumns : FromNode
     private static IEnumerable<string> GetCommonNames(FromNode left, FromNode right) =>
         left.Selectable.Select(column => column.Name).Intersect(right.Selectable.Select(column => column.Name));
 
-    private static (SqlType Type, Compiled[] Values) Unify(Compiled left, Compiled right, FunctionCatalog functions) =>
+    private static (SqlType Type, Compiled[] Values) UnifyTypes(Compiled left, Compiled right, FunctionCatalog functions) =>
         functions.Dialect.Unify(left, right, "JOIN/USING") ?? throw new SqlException($"USING cannot compare {left.Type} with {right.Type}.");
 
-    private static ColumnReference NameOf(ScopeColumn column) => new(column.Source, column.Name);
+    private static ColumnReference ToReference(ScopeColumn column) => new(column.Source, column.Name);
 
-    private static bool IsIn(List<ColumnPair> pairs, ScopeColumn column) =>
+    private static bool IsPaired(List<ColumnPair> pairs, ScopeColumn column) =>
         pairs.Exists(pair => pair.Left == column || pair.Right == column);
 
-    private static Scope ScopeOf(Scope joined, List<ColumnPair> pairs)
+    private static Scope AddMergedColumns(Scope joined, List<ColumnPair> pairs)
     {
         // An unqualified name now means the merged column.
-        var originals = joined.Columns.Select(column => IsIn(pairs, column) ? column with { NeedsSource = true } : column);
+        var originals = joined.Columns.Select(column => IsPaired(pairs, column) ? column with { NeedsSource = true } : column);
         return new Scope([.. originals, .. pairs.Select(pair => pair.Merged)]);
     }
 
-    private static ScopeColumn Find(FromNode side, string name, string sideName) => side.Selectable.Where(column => column.Name == name).ToList() switch
+    private static ScopeColumn FindJoinColumn(FromNode side, string name, string sideName) => side.Selectable.Where(column => column.Name == name).ToList() switch
     {
         [var only] => only,
         [] => throw SqlError.Of(SqlError.UndefinedColumn, $"USING names \"{name}\", and the {sideName} table has no such column"),

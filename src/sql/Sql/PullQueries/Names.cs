@@ -20,7 +20,7 @@ internal static class Names
         });
 
     /// <summary>The columns that an expression names.</summary>
-    public static List<ColumnReference> ColumnsOf(Expression expression)
+    public static List<ColumnReference> GetColumnReferences(Expression expression)
     {
         var columns = new List<ColumnReference>();
         expression.ReplaceColumns(part =>
@@ -35,14 +35,14 @@ internal static class Names
         return columns;
     }
 
-    public static bool Has(this Scope scope, ColumnReference reference) =>
+    public static bool HasColumn(this Scope scope, ColumnReference reference) =>
         scope.Columns.Any(column => column.IsNamedBy(reference));
 
     /// <summary>A text that is the same for equivalent expressions, however they qualify their columns.</summary>
-    public static string TextOf(this Scope scope, Expression expression) => ExpressionText.Of(scope.Qualified(expression));
+    public static string GetCanonicalText(this Scope scope, Expression expression) => ExpressionText.Of(scope.QualifyColumns(expression));
 
     /// <summary>The same expression, with the source of each column in its name.</summary>
-    public static Expression Qualified(this Scope scope, Expression expression) => expression.ReplaceColumns(part =>
+    public static Expression QualifyColumns(this Scope scope, Expression expression) => expression.ReplaceColumns(part =>
     {
         if (part is not ColumnReference reference || scope.TryFind(reference) is not { } column)
         {
@@ -54,7 +54,7 @@ internal static class Names
 
     /// <summary>Replaces certain calls with references to columns. Equivalent calls get the same column.</summary>
     /// <param name="calls">Gets the calls. The column of each is named by the prefix and its index.</param>
-    public static void Extract(List<Expression> values, Scope scope, Func<Call, bool> isWanted, List<Call> calls, string prefix)
+    public static void ExtractCalls(List<Expression> values, Scope scope, Func<Call, bool> isWanted, List<Call> calls, string prefix)
     {
         var texts = new List<string>();
         for (var i = 0; i < values.Count; i++)
@@ -69,7 +69,7 @@ internal static class Names
                 return null;
             }
 
-            var text = scope.TextOf(call);
+            var text = scope.GetCanonicalText(call);
             if (!texts.Contains(text))
             {
                 texts.Add(text);
@@ -81,7 +81,7 @@ internal static class Names
     }
 
     /// <summary>Splits a condition at its ANDs.</summary>
-    public static IEnumerable<Expression> PartsOf(Expression? condition)
+    public static IEnumerable<Expression> SplitConjunction(Expression? condition)
     {
         // A long chain of ANDs is a left-deep tree. Use a loop, to avoid one level of recursion per part.
         var parts = new Stack<Expression>();
@@ -101,7 +101,7 @@ internal static class Names
             return [condition];
         }
 
-        return PartsOf(condition).Concat(parts.SelectMany(PartsOf));
+        return SplitConjunction(condition).Concat(parts.SelectMany(SplitConjunction));
     }
 
     private static bool IsParameterOf(Lambda lambda, Expression expression) =>

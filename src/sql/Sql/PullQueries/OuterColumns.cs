@@ -7,13 +7,13 @@ namespace Milena.Sql.PullQueries;
 /// <param name="parent">The columns of the next query further out.</param>
 internal sealed class OuterColumns(Scope scope, OuterColumns? parent)
 {
-    private readonly List<(string Text, Expression Argument, SqlType Type)> _used = [];
+    private readonly List<(string Text, Expression Argument, SqlType Type)> _parameters = [];
 
     /// <summary>The expressions that the outer query must supply.</summary>
-    public IReadOnlyList<Expression> Arguments => _used.ConvertAll(entry => entry.Argument);
+    public IReadOnlyList<Expression> Arguments => _parameters.ConvertAll(entry => entry.Argument);
 
     /// <summary>Whether the subquery has to run more than once.</summary>
-    public bool IsUsed => _used.Count > 0 || ReadsChangingRows;
+    public bool IsUsed => _parameters.Count > 0 || ReadsChangingRows;
 
     /// <summary>Whether the subquery reads a named query whose rows change, so that equal arguments may give other results.</summary>
     public bool ReadsChangingRows { get; private set; }
@@ -30,7 +30,7 @@ internal sealed class OuterColumns(Scope scope, OuterColumns? parent)
     {
         if (scope.TryFind(reference) is { } column)
         {
-            return Parameter(new ColumnReference(column.Source, column.Name), column.Type);
+            return GetOrAddParameter(new ColumnReference(column.Source, column.Name), column.Type);
         }
 
         if (parent?.Find(reference) is not { } outer)
@@ -38,7 +38,7 @@ internal sealed class OuterColumns(Scope scope, OuterColumns? parent)
             return null;
         }
 
-        return Parameter(outer, outer.Compile([]).Type!);
+        return GetOrAddParameter(outer, outer.Compile([]).Type!);
     }
 
     /// <param name="home">
@@ -54,15 +54,15 @@ internal sealed class OuterColumns(Scope scope, OuterColumns? parent)
         }
     }
 
-    private Computed Parameter(Expression argument, SqlType type)
+    private Computed GetOrAddParameter(Expression argument, SqlType type)
     {
         Uses++;
         var text = ExpressionText.Of(argument);
-        var index = _used.FindIndex(entry => entry.Text == text);
+        var index = _parameters.FindIndex(entry => entry.Text == text);
         if (index < 0)
         {
-            index = _used.Count;
-            _used.Add((text, argument, type));
+            index = _parameters.Count;
+            _parameters.Add((text, argument, type));
         }
 
         return new Computed($"outer {text}", [], _ => new Compiled(type, _ => Values[index]));

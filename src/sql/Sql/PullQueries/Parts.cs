@@ -15,7 +15,7 @@ internal delegate Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> Split(bool ke
 internal static class Parts
 {
     /// <summary>How many rows the readers may be ahead.</summary>
-    private const int Ahead = 256;
+    private const int MaxRowsAhead = 256;
 
     /// <summary>A larger row is followed by empty slots, so that the readers are ahead by a limited number of bytes too.</summary>
     private const int SlotBytes = 4 << 10;
@@ -35,8 +35,8 @@ internal static class Parts
             yield break;
         }
 
-        var rows = Channel.CreateBounded<object?[]?>(new BoundedChannelOptions(Ahead) { SingleReader = true });
-        var reading = FillAsync(parts, rows.Writer, run, stopSource);
+        var rows = Channel.CreateBounded<object?[]?>(new BoundedChannelOptions(MaxRowsAhead) { SingleReader = true });
+        var reading = FillChannelAsync(parts, rows.Writer, run, stopSource);
         try
         {
             await foreach (var row in rows.Reader.ReadAllAsync(CancellationToken.None))
@@ -67,7 +67,7 @@ internal static class Parts
         ReducePartsAsync(cancellation => batches(keepsPartitions: false, cancellation), reduce, run);
 
     /// <summary>Reads all rows into memory.</summary>
-    public static async Task<List<object?[]>> ListAsync(Relation rows, Run.Holding reservation, Run run)
+    public static async Task<List<object?[]>> LoadAllRowsAsync(Relation rows, Run.Holding reservation, Run run)
     {
         var lists = await ReduceAsync(rows, LoadPartAsync, run);
         return lists is [var only] ? only : [.. lists.SelectMany(list => list)];
@@ -87,14 +87,14 @@ internal static class Parts
 
     /// <summary>Evaluates expressions for a row.</summary>
     /// <param name="into">Null for a new array.</param>
-    public static object?[] ValuesOf(Compiled[] values, object?[] row, object?[]? into = null)
+    public static object?[] EvaluateAll(Compiled[] values, object?[] row, object?[]? into = null)
     {
         into ??= new object?[values.Length];
         var bytes = 0L;
         for (var i = 0; i < values.Length; i++)
         {
-            var value = Planner.Try(values[i], row);
-            into[i] = values.Length > Sizes.FewValues ? Sizes.Counted(value, ref bytes) : value;
+            var value = Planner.EvaluateOrNull(values[i], row);
+            into[i] = values.Length > Sizes.FewValues ? Sizes.CountAgainstLimit(value, ref bytes) : value;
         }
 
         return into;
@@ -107,19 +107,19 @@ internal static class Parts
         var parts = await split(stopSource.Token);
         if (parts.Count > 1)
         {
-            return await AllAsync(parts, reduce, stopSource);
+            return await ReadInParallelAsync(parts, reduce, stopSource);
         }
 
         var onlyPart = parts.Count == 0 ? AsyncEnumerable.Empty<TItem>() : parts[0];
         return [await reduce(onlyPart)];
     }
 
-    private static async Task FillAsync(
+    private static async Task FillChannelAsync(
         IReadOnlyList<IAsyncEnumerable<object?[]>> parts, ChannelWriter<object?[]?> rows, Run run, CancellationTokenSource stopSource)
     {
         try
         {
-            await AllAsync(parts, CopyPartAsync, stopSource);
+            await ReadInParallelAsync(parts, CopyPartAsync, stopSource);
         }
         finally
         {
@@ -139,7 +139,7 @@ internal static class Parts
 
                 run.Memory.Add(slots * SlotBytes);
                 await rows.WriteAsync(row, stopSource.Token);
-                for (var slot = 0; slot < Math.Min(slots, Ahead); slot++)
+                for (var slot = 0; slot < Math.Min(slots, MaxRowsAhead); slot++)
                 {
                     await rows.WriteAsync(null, stopSource.Token);
                 }
@@ -152,7 +152,7 @@ internal static class Parts
     }
 
     /// <remarks>Throws the error of a part that failed. The parts that it has ended count as cancelled, and not as failed.</remarks>
-    private static Task<T[]> AllAsync<TItem, T>(
+    private static Task<T[]> ReadInParallelAsync<TItem, T>(
         IReadOnlyList<IAsyncEnumerable<TItem>> parts, Func<IAsyncEnumerable<TItem>, Task<T>> read, CancellationTokenSource stopSource) =>
         Task.WhenAll(parts.Select(part => ServiceThreads.Inherited.Run(async () =>
         {

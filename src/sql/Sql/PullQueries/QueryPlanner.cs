@@ -18,7 +18,7 @@ internal sealed record PlannerScope(ImmutableDictionary<string, SharedRows> Quer
 /// </param>
 internal sealed class QueryPlanner(Func<SourceReference, Source> sourceOf, Func<Source, bool> isFilledHere, FunctionCatalog functions, Run run)
 {
-    private const string Limits = "ksql.query.pull.limit.clause.enabled";
+    private const string LimitEnabledSetting = "ksql.query.pull.limit.clause.enabled";
 
     private readonly List<SourceRows> _sources = [];
 
@@ -34,20 +34,20 @@ internal sealed class QueryPlanner(Func<SourceReference, Source> sourceOf, Func<
             CheckIsQueryable(sourceOf(select.From));
         }
 
-        if (query.Limit is not null && Run.IsOff(functions.Settings, Limits))
+        if (query.Limit is not null && Run.IsSettingDisabled(functions.Settings, LimitEnabledSetting))
         {
-            throw new SqlException($"{Limits} is false, so a pull query takes no LIMIT. Remove LIMIT, or set it to true.");
+            throw new SqlException($"{LimitEnabledSetting} is false, so a pull query takes no LIMIT. Remove LIMIT, or set it to true.");
         }
 
         var result = Plan(query, new PlannerScope(ImmutableDictionary<string, SharedRows>.Empty, null));
         var columns = result.Selectable.Select(
             column => new PullQueryColumn(column.Label ?? column.Name, column.Type, result.Keys.Contains(column.Name)));
-        return new PullQueryResult([.. columns], ReadAsync(result), run.Dropped) { Sources = _sources };
+        return new PullQueryResult([.. columns], ExecuteAsync(result), run.Dropped) { Sources = _sources };
     }
 
     public Relation Plan(QueryExpression query, PlannerScope scope)
     {
-        scope = With(query, scope);
+        scope = PlanWithClause(query, scope);
         var limit = query.Limit ?? functions.Dialect.Count(query.LimitValue);
         var offset = query.Offset ?? functions.Dialect.Count(query.OffsetValue);
         var selects = new SelectPlanner(this, scope, functions, run);
@@ -69,7 +69,7 @@ internal sealed class QueryPlanner(Func<SourceReference, Source> sourceOf, Func<
 
         if (functions.Dialect.Rules.HasStandardNames)
         {
-            combined = combined.Named([]);
+            combined = combined.WithColumnNames([]);
         }
 
         return selects.Plan(combined, Everything, query.OrderBy, limit, offset);
@@ -86,7 +86,7 @@ internal sealed class QueryPlanner(Func<SourceReference, Source> sourceOf, Func<
     }
 
     /// <summary>Plans the named queries of WITH.</summary>
-    public PlannerScope With(QueryExpression query, PlannerScope scope)
+    public PlannerScope PlanWithClause(QueryExpression query, PlannerScope scope)
     {
         foreach (var (name, named) in query.With)
         {
@@ -101,7 +101,7 @@ internal sealed class QueryPlanner(Func<SourceReference, Source> sourceOf, Func<
         return scope;
     }
 
-    public SourceRows Read(SourceReference reference)
+    public SourceRows PlanSourceRead(SourceReference reference)
     {
         var source = sourceOf(reference);
         _sources.Add(new SourceRows(source, reference.Known, isFilledHere(source), functions, run));
@@ -138,7 +138,7 @@ internal sealed class QueryPlanner(Func<SourceReference, Source> sourceOf, Func<
         return hasSubQueryOrAggregate ? null : select;
     }
 
-    private async IAsyncEnumerable<object?[]> ReadAsync(Relation result, [EnumeratorCancellation] CancellationToken cancellation = default)
+    private async IAsyncEnumerable<object?[]> ExecuteAsync(Relation result, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         try
         {

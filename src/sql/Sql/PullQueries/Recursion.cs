@@ -26,8 +26,8 @@ internal static class Recursion
             return null;
         }
 
-        scope = queries.With(query, scope);
-        var anchor = queries.Plan(query with { With = [], Branches = [.. query.Branches.SkipLast(1)] }, scope).Named(columnNames);
+        scope = queries.PlanWithClause(query, scope);
+        var anchor = queries.Plan(query with { With = [], Branches = [.. query.Branches.SkipLast(1)] }, scope).WithColumnNames(columnNames);
         var previousRound = new List<object?[]>();
         var workingTable = new SharedRows(Relation.Of(anchor.Selectable, () => previousRound.ToAsyncEnumerable()), run, isFixed: false, scope.Outer);
         var outer = new OuterColumns(new Scope([]), scope.Outer);
@@ -35,8 +35,8 @@ internal static class Recursion
         var arguments = outer.Arguments.Select(functions.CreateCompiler(new Scope([])).Compile).ToArray();
         var isSelfReferencing = workingTable.Uses > 0;
         var typedAnchor = isSelfReferencing ? anchor with { Untyped = null } : anchor;
-        var (first, next) = SetOperation.OfOneType(typedAnchor, step, recursiveTerm.Operator, functions);
-        var keepsAnchorTypes = first.Selectable.Zip(anchor.Selectable).All(pair => AreAlike(pair.First, pair.Second));
+        var (first, next) = SetOperation.CastToCommonTypes(typedAnchor, step, recursiveTerm.Operator, functions);
+        var keepsAnchorTypes = first.Selectable.Zip(anchor.Selectable).All(pair => HaveCompatibleTypes(pair.First, pair.Second));
         if (isSelfReferencing && !keepsAnchorTypes)
         {
             throw SqlError.Of(SqlError.DatatypeMismatch, $"recursive query \"{name}\" has other column types in its non-recursive term than overall");
@@ -62,7 +62,7 @@ internal static class Recursion
             using var evenRoundMemory = run.Hold();
             using var oddRoundMemory = run.Hold();
             var seen = recursiveTerm.Operator == SetOperator.Union ? new HashSet<object?[]>(RowEqualityComparer.Instance) : null;
-            outer.Values = Parts.ValuesOf(arguments, []);
+            outer.Values = Parts.EvaluateAll(arguments, []);
             for (var round = 0L; ShouldRunRound(round); round++)
             {
                 run.Cancellation.ThrowIfCancellationRequested();
@@ -88,6 +88,6 @@ internal static class Recursion
     }
 
     /// <summary>Decimals have the same values whatever their precision.</summary>
-    private static bool AreAlike(ScopeColumn left, ScopeColumn right) =>
+    private static bool HaveCompatibleTypes(ScopeColumn left, ScopeColumn right) =>
         left.Type == right.Type || (left.Type is Types.DecimalType && right.Type is Types.DecimalType);
 }

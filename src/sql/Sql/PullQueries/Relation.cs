@@ -11,7 +11,7 @@ namespace Milena.Sql.PullQueries;
 internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectable, Func<IAsyncEnumerable<object?[]>> Read)
 {
     /// <summary>The estimate that is used if the number of rows is unknown.</summary>
-    private const long UsualCount = 100_000;
+    private const long DefaultRowEstimate = 100_000;
 
     public Func<IAsyncEnumerable<object?[]>> Read { get; private init; } = Read;
 
@@ -19,7 +19,7 @@ internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
     public IReadOnlyCollection<string> Keys { get; init; } = [];
 
     /// <summary>Estimates how many rows there are at most.</summary>
-    public Func<Task<long>> CountAsync { get; init; } = () => Task.FromResult(UsualCount);
+    public Func<Task<long>> CountAsync { get; init; } = () => Task.FromResult(DefaultRowEstimate);
 
     /// <summary>Is notified that only rows with a certain value in a column are needed. The value is known once the rows are read.</summary>
     public Action<string, Func<object?>>? Narrow { get; init; }
@@ -47,7 +47,7 @@ internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
         Split?.Invoke(keepsPartitions, cancellation) ?? Task.FromResult<IReadOnlyList<IAsyncEnumerable<object?[]>>>([Read()]);
 
     /// <param name="name">The name by which expressions qualify the columns; null for none.</param>
-    public Relation As(string? name)
+    public Relation WithAlias(string? name)
     {
         ScopeColumn ApplyAlias(ScopeColumn column) => column with { Source = name };
         return this with { Scope = new Scope([.. Scope.Columns.Select(ApplyAlias)]), Selectable = [.. Selectable.Select(ApplyAlias)], Keys = [] };
@@ -55,7 +55,7 @@ internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
 
     /// <summary>Renames the first columns of a star. Columns that would have the same name get a made-up one, and keep theirs as a label.</summary>
     /// <exception cref="SqlException">There are more names than columns.</exception>
-    public Relation Named(IReadOnlyList<string> names)
+    public Relation WithColumnNames(IReadOnlyList<string> names)
     {
         if (names.Count > Selectable.Count)
         {
@@ -80,7 +80,7 @@ internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
         return this with { Scope = new Scope(columns), Selectable = selectable, Narrow = names.Count > 0 ? null : Narrow };
     }
 
-    public Relation Where(Compiled condition, Run run) => Map(rows => rows.Where(row => Planner.Holds(condition, row, run.Report)));
+    public Relation Where(Compiled condition, Run run) => Map(rows => rows.Where(row => Planner.IsSatisfied(condition, row, run.Report)));
 
     /// <summary>Applies a step that looks at each row by itself. Each reader applies it to its part.</summary>
     public Relation Map(Func<IAsyncEnumerable<object?[]>, IAsyncEnumerable<object?[]>> step)
@@ -104,7 +104,7 @@ internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
         Map(step) with { Scope = new Scope(columns), Selectable = columns, Keys = [], Narrow = null, Untyped = null };
 
     /// <summary>The same columns with other rows.</summary>
-    public Relation With(Func<IAsyncEnumerable<object?[]>> read) => this with { Read = read, Split = null, Batches = null };
+    public Relation WithRows(Func<IAsyncEnumerable<object?[]>> read) => this with { Read = read, Split = null, Batches = null };
 
     /// <summary>The same columns with the rows of batches.</summary>
     public Relation WithBatches(BatchSplit batches, Run run)
@@ -119,7 +119,7 @@ internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
 
     /// <summary>Finds the time of a row: its ROWTIME, or the latest where several rows were joined.</summary>
     /// <exception cref="SqlException">The rows have no ROWTIME column.</exception>
-    public Func<object?[], long?> TimeFor(string clause)
+    public Func<object?[], long?> CreateTimeExtractor(string clause)
     {
         var columns = Enumerable.Range(0, Scope.Columns.Count)
             .Where(index => Scope.Columns[index] is { Name: "ROWTIME" } column && column.Type == SqlType.Bigint)

@@ -11,7 +11,7 @@ internal sealed class Results
     private readonly bool _isDistinct;
     private readonly Func<Expression, Expression> _resolve;
     private readonly FunctionCatalog _functions;
-    private readonly Dictionary<string, Expression> _named = [];
+    private readonly Dictionary<string, Expression> _valuesByAlias = [];
     private readonly List<string> _groupTexts;
 
     /// <param name="resolve">Resolves subqueries and references to the outer query.</param>
@@ -21,18 +21,18 @@ internal sealed class Results
         _isDistinct = query.IsDistinct;
         _resolve = resolve;
         _functions = functions;
-        Items = functions.Dialect.Project([.. query.Items.Select(Resolve)], input.Scope, input.Selectable, functions);
+        Items = functions.Dialect.Project([.. query.Items.Select(ResolveItem)], input.Scope, input.Selectable, functions);
         foreach (var alias in query.Items.Select(item => item.Alias).OfType<string>())
         {
-            _named[alias] = Items.Find(item => item.Name == alias)!.Value;
+            _valuesByAlias[alias] = Items.Find(item => item.Name == alias)!.Value;
         }
 
-        Groups = [.. query.GroupBy.Select(GroupOf)];
-        _groupTexts = [.. Groups.Select(KeptTextOf)];
+        Groups = [.. query.GroupBy.Select(ResolveGroup)];
+        _groupTexts = [.. Groups.Select(ReserveGroupText)];
         if (query.Having is not null)
         {
-            var resolved = resolve(WithNames(query.Having, isGrouped: true));
-            Having = WithUnknownAsAliases(resolved);
+            var resolved = resolve(ReplaceAliases(query.Having, isGrouped: true));
+            Having = ResolveUnknownColumnsAsAliases(resolved);
         }
 
         if (functions.Dialect.Rules.HasStandardGroups)
@@ -94,7 +94,7 @@ internal sealed class Results
     /// <summary>
     /// Resolves an ORDER BY item to a result column by position, name or expression. Any other expression is added as an extra column.
     /// </summary>
-    public SortColumn Sort(Ordering ordering)
+    public SortColumn ResolveOrdering(Ordering ordering)
     {
         var column = ordering.Value switch
         {
@@ -113,14 +113,14 @@ internal sealed class Results
     /// <summary>
     /// The columns that are used outside of aggregate functions, and whose table is grouped by its whole key. Each has one value in a group.
     /// </summary>
-    public List<Expression> DeterminedByKeys()
+    public List<Expression> FindColumnsDeterminedByKeys()
     {
         var grouped = Groups.OfType<ColumnReference>().Select(_scope.TryFind).ToList();
         var tablesGroupedByKey = _scope.Columns.Where(column => column.IsKey).GroupBy(column => column.Source)
             .Where(key => key.All(grouped.Contains))
             .Select(key => key.Key)
             .ToList();
-        return [.. All.SelectMany(FindUnaggregatedColumns).DistinctBy(_scope.TextOf).Where(IsDetermined)];
+        return [.. All.SelectMany(FindUnaggregatedColumns).DistinctBy(_scope.GetCanonicalText).Where(IsDetermined)];
 
         bool IsDetermined(ColumnReference reference) => _scope.TryFind(reference) is { } column
             && tablesGroupedByKey.Contains(column.Source)
@@ -138,7 +138,7 @@ internal sealed class Results
     }
 
     /// <summary>The names of the results that are keys of the table.</summary>
-    public IReadOnlyCollection<string> KeysOf(IReadOnlyCollection<string> keys) =>
+    public IReadOnlyCollection<string> GetKeyNames(IReadOnlyCollection<string> keys) =>
         [.. Items.Where(item => item.Value is ColumnReference column && keys.Contains(column.Name)).Select(item => item.Name)];
 
     private int ToItemIndex(int position, string clause)
@@ -154,9 +154,9 @@ internal sealed class Results
 
     private int GetOrAddSortColumn(Expression expression)
     {
-        var value = _resolve(WithNames(expression, isGrouped: IsGrouped));
-        var text = _scope.TextOf(value);
-        var columnTexts = Items.Select(item => item.Value).Concat(Extra).Select(_scope.TextOf).ToList();
+        var value = _resolve(ReplaceAliases(expression, isGrouped: IsGrouped));
+        var text = _scope.GetCanonicalText(value);
+        var columnTexts = Items.Select(item => item.Value).Concat(Extra).Select(_scope.GetCanonicalText).ToList();
         var existing = columnTexts.IndexOf(text);
         if (existing >= 0)
         {
@@ -177,16 +177,16 @@ internal sealed class Results
     }
 
     /// <summary>A position in GROUP BY can stand for an expression of any length. The aggregation keeps the text too.</summary>
-    private string KeptTextOf(Expression group)
+    private string ReserveGroupText(Expression group)
     {
-        var text = _scope.TextOf(group);
+        var text = _scope.GetCanonicalText(group);
         StatementBudget.Step(2 * Sizes.Of(text));
         return text;
     }
 
     private bool HasAggregate(Expression expression) => expression.All.Any(_functions.IsAggregate);
 
-    private SelectItem Resolve(SelectItem item)
+    private SelectItem ResolveItem(SelectItem item)
     {
         var value = item.Value is null ? null : _resolve(item.Value);
 
@@ -199,10 +199,10 @@ internal sealed class Results
         return item with { Value = value };
     }
 
-    private Expression GroupOf(Expression group) => group switch
+    private Expression ResolveGroup(Expression group) => group switch
     {
         Literal { Value: int position } => Items[ToItemIndex(position, "GROUP BY")].Value,
-        ColumnReference { Source: null } column when !_scope.Has(column) && _named.TryGetValue(column.Name, out var value) => value,
+        ColumnReference { Source: null } column when !_scope.HasColumn(column) && _valuesByAlias.TryGetValue(column.Name, out var value) => value,
         _ => _resolve(group),
     };
 
@@ -210,10 +210,10 @@ internal sealed class Results
     /// Unlike PostgreSQL itself, the PostgreSQL dialect accepts an alias in HAVING, if no column of any query has that
     /// name.
     /// </summary>
-    private Expression WithUnknownAsAliases(Expression resolved) => resolved.ReplaceColumns(part => part switch
+    private Expression ResolveUnknownColumnsAsAliases(Expression resolved) => resolved.ReplaceColumns(part => part switch
     {
         _ when !_functions.Dialect.Rules.HasStandardGroups || _functions.IsAggregate(part) => part,
-        ColumnReference { Source: null } column when !_scope.Has(column) => _named.GetValueOrDefault(column.Name),
+        ColumnReference { Source: null } column when !_scope.HasColumn(column) => _valuesByAlias.GetValueOrDefault(column.Name),
         _ => null,
     });
 
@@ -221,7 +221,7 @@ internal sealed class Results
     /// Replaces aliases with the expressions that they stand for. Input columns, or grouping columns in a grouped query, take
     /// precedence over aliases. PostgreSQL's dialect has no aliases within expressions.
     /// </summary>
-    private Expression WithNames(Expression expression, bool isGrouped) => expression.ReplaceColumns(part =>
+    private Expression ReplaceAliases(Expression expression, bool isGrouped) => expression.ReplaceColumns(part =>
     {
         if (_functions.Dialect.Rules.HasStandardGroups || _functions.IsAggregate(part))
         {
@@ -238,9 +238,9 @@ internal sealed class Results
             return null;
         }
 
-        var hidesAlias = isGrouped ? IsGroupingExpression(column) : _scope.Has(column);
-        return hidesAlias ? null : _named.GetValueOrDefault(column.Name);
+        var hidesAlias = isGrouped ? IsGroupingExpression(column) : _scope.HasColumn(column);
+        return hidesAlias ? null : _valuesByAlias.GetValueOrDefault(column.Name);
     });
 
-    private bool IsGroupingExpression(Expression expression) => _groupTexts.Contains(_scope.TextOf(expression));
+    private bool IsGroupingExpression(Expression expression) => _groupTexts.Contains(_scope.GetCanonicalText(expression));
 }

@@ -9,11 +9,11 @@ internal sealed record SortColumn(int Column, bool IsDescending, bool NullsFirst
 /// <param name="compare">Compares values that are not null.</param>
 internal sealed class RowOrder(IEnumerable<SortColumn> columns, Comparison<object> compare) : IComparer<object?[]>
 {
-    private readonly SortColumn[] _by = [.. columns];
+    private readonly SortColumn[] _columns = [.. columns];
 
     public int Compare(object?[]? x, object?[]? y)
     {
-        foreach (var column in _by)
+        foreach (var column in _columns)
         {
             var order = (x![column.Column], y![column.Column]) switch
             {
@@ -36,20 +36,20 @@ internal sealed class RowOrder(IEnumerable<SortColumn> columns, Comparison<objec
 internal static class RowSorter
 {
     /// <summary>With a limit, extra rows may accumulate before the surplus is dropped, so that the rows are sorted less often.</summary>
-    private const int Spare = 1000;
+    private const int SpareRows = 1000;
 
     /// <exception cref="SqlException">Values of the type have no order.</exception>
-    public static void Check(SqlType type, IDialect dialect)
+    public static void CheckIsSortable(SqlType type, IDialect dialect)
     {
         switch (type)
         {
             case ArrayType array when dialect.Rules.OrdersCollections:
-                Check(array.Item, dialect);
+                CheckIsSortable(array.Item, dialect);
                 break;
             case StructType row when dialect.Rules.OrdersCollections:
                 foreach (var field in row.Fields)
                 {
-                    Check(field.Type, dialect);
+                    CheckIsSortable(field.Type, dialect);
                 }
 
                 break;
@@ -84,7 +84,7 @@ internal static class RowSorter
 
                 reservation.Add(row);
                 candidates.Add(row);
-                if (max is { } limit && candidates.Count - Spare > 2 * limit)
+                if (max is { } limit && candidates.Count - SpareRows > 2 * limit)
                 {
                     var wantedCount = (int)limit;
                     candidates = [.. candidates.Order(order)];

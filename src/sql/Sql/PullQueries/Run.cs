@@ -17,7 +17,7 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
     /// <summary>The setting for the bytes that these rows may take.</summary>
     public const string MaxBytesSetting = "ksql.query.pull.max.bytes.held";
 
-    private readonly List<Func<Task>> _first = [];
+    private readonly List<Func<Task>> _startupTasks = [];
     private long _rows;
     private long _bytes;
 
@@ -37,26 +37,26 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
     /// <exception cref="SqlException">A setting for a limit is invalid.</exception>
     public static Run Create(ITopicReader topics, FunctionCatalog functions) => new(
         topics,
-        Limit(functions.Settings, MaxHeldSetting) ?? functions.Dialect.Rules.MaxRowsHeld,
-        Limit(functions.Settings, MaxBytesSetting) ?? (ServiceMemory.HeapBytes / 4),
+        ReadLimitSetting(functions.Settings, MaxHeldSetting) ?? functions.Dialect.Rules.MaxRowsHeld,
+        ReadLimitSetting(functions.Settings, MaxBytesSetting) ?? (ServiceMemory.HeapBytes / 4),
         topics.Memory);
 
     /// <summary>Whether a setting that is on by default was switched off.</summary>
-    public static bool IsOff(IReadOnlyDictionary<string, string> settings, string name) =>
+    public static bool IsSettingDisabled(IReadOnlyDictionary<string, string> settings, string name) =>
         "false".Equals(settings.GetValueOrDefault(name), StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Schedules work to run before the first row is computed, after the work that was scheduled earlier.</summary>
-    public void First(Func<Task> load) => _first.Add(load);
+    public void ScheduleAtStart(Func<Task> load) => _startupTasks.Add(load);
 
     public async Task BeginAsync(CancellationToken cancellation)
     {
         Cancellation = cancellation;
-        foreach (var load in _first)
+        foreach (var load in _startupTasks)
         {
             await load();
         }
 
-        _first.Clear();
+        _startupTasks.Clear();
     }
 
     /// <summary>Releases the memory of the rows that were kept until the end.</summary>
@@ -65,7 +65,7 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
     /// <summary>Counts the rows that a part of the query keeps, until that part is done.</summary>
     public Holding Hold() => new(this);
 
-    private static long? Limit(IReadOnlyDictionary<string, string> settings, string name)
+    private static long? ReadLimitSetting(IReadOnlyDictionary<string, string> settings, string name)
     {
         if (!settings.TryGetValue(name, out var text))
         {
@@ -80,7 +80,7 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
         return limit;
     }
 
-    private static SqlException TooMuch(string limit, string setting) => SqlError.Of(
+    private static SqlException CreateLimitError(string limit, string setting) => SqlError.Of(
         SqlError.OutOfMemory,
         $"To sort, group or join its rows, the query needs more than {limit}. Let WHERE choose fewer, or set '{setting}' to a larger number.");
 
@@ -100,18 +100,18 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
         Dropped.AddDropped(drop);
     }
 
-    private void Add(long rows, long bytes)
+    private void AddAndCheckLimits(long rows, long bytes)
     {
         var allRows = Interlocked.Add(ref _rows, rows);
         var allBytes = Interlocked.Add(ref _bytes, bytes);
         if (rows > 0 && allRows > maxRows)
         {
-            throw TooMuch($"{maxRows} of them in memory", MaxHeldSetting);
+            throw CreateLimitError($"{maxRows} of them in memory", MaxHeldSetting);
         }
 
         if (bytes > 0 && allBytes > maxBytes)
         {
-            throw TooMuch($"{maxBytes} bytes of memory", MaxBytesSetting);
+            throw CreateLimitError($"{maxBytes} bytes of memory", MaxBytesSetting);
         }
     }
 
@@ -128,19 +128,19 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
 
         /// <summary>Counts a row in a list or hash table.</summary>
         /// <param name="moreBytes">What else is kept for the row.</param>
-        public void Add(object?[] row, long moreBytes = 0) => Change(1, Sizes.Entry + Sizes.Of(row) + moreBytes);
+        public void Add(object?[] row, long moreBytes = 0) => AdjustUsage(1, Sizes.Entry + Sizes.Of(row) + moreBytes);
 
         /// <summary>Counts rows that are kept as columns.</summary>
-        public void AddRows(long rows, long bytes) => Change(rows, bytes);
+        public void AddRows(long rows, long bytes) => AdjustUsage(rows, bytes);
 
-        public void Remove(object?[] row, long moreBytes = 0) => Change(-1, -(Sizes.Entry + Sizes.Of(row) + moreBytes));
+        public void Remove(object?[] row, long moreBytes = 0) => AdjustUsage(-1, -(Sizes.Entry + Sizes.Of(row) + moreBytes));
 
         /// <summary>Counts bytes without counting a row.</summary>
         public void Grow(long bytes)
         {
             if (bytes != 0)
             {
-                Change(0, bytes);
+                AdjustUsage(0, bytes);
             }
         }
 
@@ -149,15 +149,15 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
         {
             var bytes = Interlocked.Exchange(ref _bytes, 0);
             run.Memory.Add(-bytes);
-            run.Add(-Interlocked.Exchange(ref _rows, 0), -bytes);
+            run.AddAndCheckLimits(-Interlocked.Exchange(ref _rows, 0), -bytes);
         }
 
-        private void Change(long rows, long bytes)
+        private void AdjustUsage(long rows, long bytes)
         {
             run.Memory.Add(bytes);
             Interlocked.Add(ref _rows, rows);
             Interlocked.Add(ref _bytes, bytes);
-            run.Add(rows, bytes);
+            run.AddAndCheckLimits(rows, bytes);
         }
     }
 }

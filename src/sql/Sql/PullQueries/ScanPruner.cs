@@ -43,11 +43,11 @@ internal sealed class ScanPruner
     private readonly RecordColumns _columns;
     private readonly FunctionCatalog _functions;
     private readonly IExpressionCompiler _compiler;
-    private readonly IReadOnlyList<Expression> _all;
+    private readonly IReadOnlyList<Expression> _allConditions;
 
     /// <summary>The conditions that need no column of the record's value.</summary>
-    private readonly List<Expression> _conditions;
-    private readonly Compiled[] _compiled;
+    private readonly List<Expression> _recordConditions;
+    private readonly Compiled[] _compiledRecordConditions;
 
     /// <param name="conditions">Valid conditions, all of which a row must satisfy.</param>
     public ScanPruner(Scope scope, RecordColumns columns, IReadOnlyList<Expression> conditions, FunctionCatalog functions)
@@ -56,25 +56,25 @@ internal sealed class ScanPruner
         _columns = columns;
         _functions = functions;
         _compiler = functions.CreateCompiler(scope);
-        _all = conditions;
-        _conditions = [.. conditions.Where(condition => Names.ColumnsOf(condition).Count > 0 && NeedsNoValue(condition))];
-        _compiled = [.. _conditions.Select(_compiler.Condition)];
+        _allConditions = conditions;
+        _recordConditions = [.. conditions.Where(condition => Names.GetColumnReferences(condition).Count > 0 && CanEvaluateWithoutValue(condition))];
+        _compiledRecordConditions = [.. _recordConditions.Select(_compiler.Condition)];
     }
 
     /// <summary>Whether <see cref="Admits"/> tests anything.</summary>
-    public bool HasConditions => _compiled.Length > 0;
+    public bool HasConditions => _compiledRecordConditions.Length > 0;
 
     /// <summary>Whether a part of a condition of <see cref="Admits"/> can fail and count as null, which drops the record.</summary>
     public bool MayDrop => !_functions.Dialect.Rules.HasThreeValuedLogic
-        && _conditions.SelectMany(condition => condition.All).Any(CanFail);
+        && _recordConditions.SelectMany(condition => condition.All).Any(CanFail);
 
     /// <summary>Whether a record may satisfy the conditions.</summary>
     /// <param name="row">Has the columns of <see cref="RecordColumns"/>.</param>
     public bool Admits(object?[] row)
     {
-        foreach (var condition in _compiled)
+        foreach (var condition in _compiledRecordConditions)
         {
-            if (Test(condition, row) == false)
+            if (EvaluateCondition(condition, row) == false)
             {
                 return false;
             }
@@ -85,21 +85,21 @@ internal sealed class ScanPruner
 
     /// <summary>The partitions, offsets and times that have to be fetched.</summary>
     /// <remarks>Time has no upper bound here: producers choose timestamps, so an old one may stand at any offset.</remarks>
-    public RecordRange Range()
+    public RecordRange ComputeRange()
     {
-        var partitionConditions = _compiled.Where((_, index) => UsesOnlyPartition(_conditions[index])).ToList();
+        var partitionConditions = _compiledRecordConditions.Where((_, index) => UsesOnlyPartition(_recordConditions[index])).ToList();
         return new RecordRange(
             HasPartition: partition => MaySatisfy(partitionConditions, _columns.Partition, partition),
-            FromOffset: Bounds(_columns.Offset, isLower: true, long.MaxValue).Append(0).Max(),
-            EndOffset: Bounds(_columns.Offset, isLower: false, long.MaxValue).Append(long.MaxValue).Min(),
-            FromTimeMs: Bounds(_columns.Time, isLower: true, MaxTimeMs).Append(0).Max());
+            FromOffset: FindBounds(_columns.Offset, isLower: true, long.MaxValue).Append(0).Max(),
+            EndOffset: FindBounds(_columns.Offset, isLower: false, long.MaxValue).Append(long.MaxValue).Min(),
+            FromTimeMs: FindBounds(_columns.Time, isLower: true, MaxTimeMs).Append(0).Max());
 
         bool UsesOnlyPartition(Expression condition) =>
-            Names.ColumnsOf(condition).TrueForAll(column => Is(column, _columns.Partition));
+            Names.GetColumnReferences(condition).TrueForAll(column => IsColumn(column, _columns.Partition));
     }
 
     /// <summary>The columns whose smallest and largest values can show that a block of records has no matching row.</summary>
-    public List<BoundedColumn> BoundedColumns() => [.. Enumerable.Range(0, _scope.Columns.Count).Select(Bounded).OfType<BoundedColumn>()];
+    public List<BoundedColumn> FindBoundedColumns() => [.. Enumerable.Range(0, _scope.Columns.Count).Select(FindBoundedColumn).OfType<BoundedColumn>()];
 
     private static bool CanFail(Expression expression) => expression switch
     {
@@ -109,10 +109,10 @@ internal sealed class ScanPruner
     };
 
     private bool MaySatisfy(List<Compiled> conditions, int column, object value) =>
-        conditions.TrueForAll(condition => Test(condition, RowWith(column, value)) != false);
+        conditions.TrueForAll(condition => EvaluateCondition(condition, CreateProbeRow(column, value)) != false);
 
     /// <returns>Null if the condition fails.</returns>
-    private static bool? Test(Compiled condition, object?[] row)
+    private static bool? EvaluateCondition(Compiled condition, object?[] row)
     {
         try
         {
@@ -125,15 +125,15 @@ internal sealed class ScanPruner
     }
 
     /// <summary>For each comparison of a column with a constant: the first value that satisfies a lower bound, or exceeds an upper bound.</summary>
-    private IEnumerable<long> Bounds(int column, bool isLower, long max) =>
-        Limits(column, isLower).Select(comparison => First(comparison, column, isLower, max)).OfType<long>();
+    private IEnumerable<long> FindBounds(int column, bool isLower, long max) =>
+        CompileBoundConditions(column, isLower).Select(comparison => FindFirstValue(comparison, column, isLower, max)).OfType<long>();
 
     /// <summary>The comparisons with constants that bound a column from below, or from above.</summary>
-    private List<Compiled> Limits(int column, bool isLower)
+    private List<Compiled> CompileBoundConditions(int column, bool isLower)
     {
         var inclusiveOperator = isLower ? ">=" : "<=";
         var bounds = new List<Compiled>();
-        foreach (var comparison in _all.SelectMany(condition => ComparisonsOf(condition, column)))
+        foreach (var comparison in _allConditions.SelectMany(condition => FindComparisons(condition, column)))
         {
             if (comparison.Operator == "=")
             {
@@ -149,7 +149,7 @@ internal sealed class ScanPruner
     }
 
     /// <returns>Null if the column has no whole numbers or times, or no bounds.</returns>
-    private BoundedColumn? Bounded(int column)
+    private BoundedColumn? FindBoundedColumn(int column)
     {
         var type = _scope.Columns[column].Type;
         var isInt = type == SqlType.Integer || type == SqlType.Date;
@@ -163,8 +163,8 @@ internal sealed class ScanPruner
         // Where clocks are put forward, a later local time can be an earlier moment.
         var hasClockChanges = type == SqlType.Timestamp && _functions.Dialect.Zone.GetAdjustmentRules().Length > 0;
         var slackMs = hasClockChanges ? 2 * Values.MsPerDay : 0;
-        var lowerBounds = Limits(column, isLower: true);
-        var upperBounds = Limits(column, isLower: false);
+        var lowerBounds = CompileBoundConditions(column, isLower: true);
+        var upperBounds = CompileBoundConditions(column, isLower: false);
         if (lowerBounds.Count == 0 && upperBounds.Count == 0)
         {
             return null;
@@ -180,14 +180,14 @@ internal sealed class ScanPruner
     }
 
     /// <summary>Bisects a comparison, whose result changes at most once as the column grows.</summary>
-    private long? First(Compiled comparison, int column, bool wanted, long max)
+    private long? FindFirstValue(Compiled comparison, int column, bool wanted, long max)
     {
         var low = 0L;
         var high = max;
         while (low < high)
         {
             var middle = low + ((high - low) / 2);
-            if (Test(comparison, RowWith(column, middle)) is not { } holds)
+            if (EvaluateCondition(comparison, CreateProbeRow(column, middle)) is not { } holds)
             {
                 return null;
             }
@@ -206,12 +206,12 @@ internal sealed class ScanPruner
     }
 
     /// <summary>The comparisons with constants that a condition implies, each with the column on its left.</summary>
-    private IEnumerable<Binary> ComparisonsOf(Expression condition, int column)
+    private IEnumerable<Binary> FindComparisons(Expression condition, int column)
     {
         if (condition is Between between)
         {
-            var lower = ComparisonsOf(new Binary(">=", between.Value, between.Low), column);
-            var upper = ComparisonsOf(new Binary("<=", between.Value, between.High), column);
+            var lower = FindComparisons(new Binary(">=", between.Value, between.Low), column);
+            var upper = FindComparisons(new Binary("<=", between.Value, between.High), column);
             return lower.Concat(upper);
         }
 
@@ -220,12 +220,12 @@ internal sealed class ScanPruner
             return [];
         }
 
-        if (Is(comparison.Left, column) && IsConstant(comparison.Right))
+        if (IsColumn(comparison.Left, column) && IsConstant(comparison.Right))
         {
             return [comparison];
         }
 
-        if (Is(comparison.Right, column) && IsConstant(comparison.Left))
+        if (IsColumn(comparison.Right, column) && IsConstant(comparison.Left))
         {
             return [new Binary(MirrorOperator(comparison.Operator), comparison.Right, comparison.Left)];
         }
@@ -242,11 +242,11 @@ internal sealed class ScanPruner
         _ => "=",
     };
 
-    private bool IsConstant(Expression expression) => Names.ColumnsOf(expression).Count == 0 && NeedsNoValue(expression);
+    private bool IsConstant(Expression expression) => Names.GetColumnReferences(expression).Count == 0 && CanEvaluateWithoutValue(expression);
 
-    private bool Is(Expression expression, int column) => expression is ColumnReference reference && _scope.Find(reference) == column;
+    private bool IsColumn(Expression expression, int column) => expression is ColumnReference reference && _scope.Find(reference) == column;
 
-    private object?[] RowWith(int column, object value)
+    private object?[] CreateProbeRow(int column, object value)
     {
         var row = new object?[_scope.Columns.Count];
         row[column] = value;
@@ -254,11 +254,11 @@ internal sealed class ScanPruner
     }
 
     /// <summary>Whether an expression needs no column of the record's value, and gives the same result each time.</summary>
-    private bool NeedsNoValue(Expression expression) => expression switch
+    private bool CanEvaluateWithoutValue(Expression expression) => expression switch
     {
         Literal or Parameter => true,
         ColumnReference reference => _columns.Has(_scope.Find(reference)),
-        Binary or Unary or Between or In or Like or IsNull or Cast or Quantified or ArrayOf => expression.Parts.All(NeedsNoValue),
+        Binary or Unary or Between or In or Like or IsNull or Cast or Quantified or ArrayOf => expression.Parts.All(CanEvaluateWithoutValue),
         _ => _functions.Dialect.Rules.MarksConstants && !expression.All.Any(part => part is ColumnReference or Computed)
             && _compiler.Compile(expression).IsConstant,
     };

@@ -18,7 +18,7 @@ internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope scope, Fu
             throw new SqlException("A pull query writes no topic for PARTITION BY to divide. Remove it.");
         }
 
-        functions.CheckNames(QueryRules.ExpressionsOf(query));
+        functions.CheckNames(QueryRules.GetExpressions(query));
         return Plan(_from.Plan(query), query, orderBy, limit, offset);
     }
 
@@ -27,15 +27,15 @@ internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope scope, Fu
     {
         StatementBudget.Step(Sizes.PlanStep);
         var results = new Results(query, input, expression => _from.Resolve(expression, input.Scope, "SELECT"), functions);
-        var sorts = orderBy.Select(results.Sort).ToList();
-        var distinctOn = DistinctOn(query, results, sorts);
-        _from.Use(results.All.Concat(results.Groups));
-        var (rows, expressions) = Compute(input, query, results);
+        var sorts = orderBy.Select(results.ResolveOrdering).ToList();
+        var distinctOn = ResolveDistinctOn(query, results, sorts);
+        _from.MarkColumnsUsed(results.All.Concat(results.Groups));
+        var (rows, expressions) = PlanGroupsAndFunctions(input, query, results);
         var values = expressions.Select(functions.CreateCompiler(rows.Scope).Compile).ToArray();
-        sorts.ForEach(sort => RowSorter.Check(values[sort.Column].Type ?? SqlType.String, functions.Dialect));
+        sorts.ForEach(sort => RowSorter.CheckIsSortable(values[sort.Column].Type ?? SqlType.String, functions.Dialect));
         var resultCount = results.Items.Count;
         var columns = results.Items.Select((item, index) => new ScopeColumn(null, item.Name, values[index].Type ?? SqlType.String)).ToList();
-        columns.ForEach(column => Nesting.Computed(column.Type));
+        columns.ForEach(column => Nesting.CheckComputedType(column.Type));
         rows = rows.Select(columns, expressions, values, functions, run);
 
         var order = new RowOrder(sorts, functions.Dialect.Compare);
@@ -64,13 +64,13 @@ internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope scope, Fu
         var untypedIndexes = Enumerable.Range(0, resultCount).Where(index => values[index].IsUntyped);
         return rows with
         {
-            Keys = results.IsGrouped || query.IsDistinct ? [] : results.KeysOf(input.Keys),
+            Keys = results.IsGrouped || query.IsDistinct ? [] : results.GetKeyNames(input.Keys),
             Untyped = untypedIndexes.ToDictionary(index => index, index => values[index]),
         };
     }
 
     private static Relation AddStep(Relation source, Func<Relation, IAsyncEnumerable<object?[]>> step) =>
-        source.With(() => step(source));
+        source.WithRows(() => step(source));
 
     private static Relation ApplyOffsetAndLimit(Relation rows, int? offset, int? limit)
     {
@@ -88,9 +88,9 @@ internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope scope, Fu
     }
 
     /// <summary>The columns of DISTINCT ON. Those that ORDER BY lacks are added to it.</summary>
-    private static int[] DistinctOn(Query query, Results results, List<SortColumn> sorts)
+    private static int[] ResolveDistinctOn(Query query, Results results, List<SortColumn> sorts)
     {
-        var distinctColumns = query.DistinctOn.Select(value => results.Sort(new Ordering(value, IsDescending: false, NullsFirst: false))).Distinct().ToList();
+        var distinctColumns = query.DistinctOn.Select(value => results.ResolveOrdering(new Ordering(value, IsDescending: false, NullsFirst: false))).Distinct().ToList();
         var leading = sorts.TakeWhile(sort => distinctColumns.Exists(column => column.Column == sort.Column)).ToList();
         var missing = distinctColumns.FindAll(column => !leading.Exists(sort => sort.Column == column.Column));
         if (missing.Count > 0 && leading.Count < sorts.Count)
@@ -104,7 +104,7 @@ internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope scope, Fu
 
     /// <summary>Applies groups, HAVING, window functions and table functions.</summary>
     /// <returns>The rows, and the results and extra sort values as expressions over them.</returns>
-    private (Relation Rows, List<Expression> Values) Compute(Relation input, Query query, Results results)
+    private (Relation Rows, List<Expression> Values) PlanGroupsAndFunctions(Relation input, Query query, Results results)
     {
         var rows = input;
         var rewrite = new Func<Expression, Expression>(expression => expression);
@@ -113,7 +113,7 @@ internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope scope, Fu
             var groups = results.Groups.ToList();
             if (functions.Dialect.Rules.HasStandardGroups && query.GroupingSets is null)
             {
-                groups.AddRange(results.DeterminedByKeys());
+                groups.AddRange(results.FindColumnsDeterminedByKeys());
             }
 
             var grouping = new HashAggregation(input, groups, results.All, query, functions, run);
@@ -124,7 +124,7 @@ internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope scope, Fu
                 rows = rows.Where(functions.CreateCompiler(rows.Scope).Condition(rewrite(having)), run);
             }
         }
-        else if (!functions.Dialect.Rules.HasOwnFunctions && TableCalls.IsIn(results.Items, functions))
+        else if (!functions.Dialect.Rules.HasOwnFunctions && TableCalls.HasTableCall(results.Items, functions))
         {
             var calls = new TableCalls(results.Items, input.Scope, functions);
             rows = input.Map(calls.Scope.Columns, read => read.SelectMany(row => calls.Expand(row, run.Report)));

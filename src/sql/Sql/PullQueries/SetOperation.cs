@@ -10,19 +10,19 @@ internal static class SetOperation
     /// <exception cref="SqlException">Their columns do not fit.</exception>
     public static Relation Of(Relation first, Relation next, SetOperator operation, FunctionCatalog functions, Run run)
     {
-        var (rows, others) = OfOneType(first, next, operation, functions);
+        var (rows, others) = CastToCommonTypes(first, next, operation, functions);
         return Relation.Of(rows.Selectable, () => operation switch
         {
             SetOperator.UnionAll => rows.Read().Concat(others.Read()),
             SetOperator.Union => RowSorter.DistinctAsync(rows.Read().Concat(others.Read()), run),
-            SetOperator.Intersect or SetOperator.Except => ChooseAsync(RowSorter.DistinctAsync(rows.Read(), run), others.Read(), operation, run),
-            _ => ChooseAsync(rows.Read(), others.Read(), operation, run),
+            SetOperator.Intersect or SetOperator.Except => IntersectOrExceptAsync(RowSorter.DistinctAsync(rows.Read(), run), others.Read(), operation, run),
+            _ => IntersectOrExceptAsync(rows.Read(), others.Read(), operation, run),
         });
     }
 
     /// <summary>Casts the columns of both queries to their common types.</summary>
     /// <exception cref="SqlException">Their columns do not fit.</exception>
-    public static (Relation First, Relation Next) OfOneType(Relation first, Relation next, SetOperator operation, FunctionCatalog functions)
+    public static (Relation First, Relation Next) CastToCommonTypes(Relation first, Relation next, SetOperator operation, FunctionCatalog functions)
     {
         var name = operation.ToString().ToUpperInvariant().Replace("ALL", "", StringComparison.Ordinal);
         if (first.Selectable.Count != next.Selectable.Count)
@@ -32,7 +32,7 @@ internal static class SetOperation
                 $"{name} needs as many columns on both sides, and there are {first.Selectable.Count} and {next.Selectable.Count}.");
         }
 
-        var pairs = first.Selectable.Select((column, index) => UnifyColumn(column.Name, ColumnOf(first, index), ColumnOf(next, index))).ToList();
+        var pairs = first.Selectable.Select((column, index) => UnifyColumn(column.Name, CompileColumn(first, index), CompileColumn(next, index))).ToList();
         var columns = first.Selectable.Zip(pairs, (column, pair) => column with { Type = pair.Type }).ToList();
         return (CastSide(first, 0), CastSide(next, 1));
 
@@ -51,11 +51,11 @@ internal static class SetOperation
         }
     }
 
-    private static Compiled ColumnOf(Relation rows, int index) =>
+    private static Compiled CompileColumn(Relation rows, int index) =>
         rows.Untyped?.GetValueOrDefault(index) ?? new Compiled(rows.Selectable[index].Type, row => row[index]);
 
     /// <summary>The rows that have a match among the others (INTERSECT), or that have none (EXCEPT). No row is matched twice.</summary>
-    private static async IAsyncEnumerable<object?[]> ChooseAsync(
+    private static async IAsyncEnumerable<object?[]> IntersectOrExceptAsync(
         IAsyncEnumerable<object?[]> rows, IAsyncEnumerable<object?[]> others, SetOperator operation, Run run)
     {
         using var reservation = run.Hold();

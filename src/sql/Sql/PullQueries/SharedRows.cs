@@ -9,9 +9,9 @@ internal sealed class SharedRows
     private readonly Relation _rows;
     private readonly Run _run;
     private readonly bool _isFixed;
-    private readonly OuterColumns? _home;
-    private readonly List<OuterColumns> _around = [];
-    private List<object?[]>? _kept;
+    private readonly OuterColumns? _definingScope;
+    private readonly List<OuterColumns> _readerScopes = [];
+    private List<object?[]>? _cachedRows;
 
     /// <param name="isFixed">False if the rows differ on each read, and so cannot be cached.</param>
     /// <param name="home">The outer columns of the query that names the rows.</param>
@@ -20,35 +20,35 @@ internal sealed class SharedRows
         _rows = rows;
         _run = run;
         _isFixed = isFixed;
-        _home = home;
-        run.First(() => IsCached ? LoadAsync() : Task.CompletedTask);
+        _definingScope = home;
+        run.ScheduleAtStart(() => IsCached ? LoadCacheAsync() : Task.CompletedTask);
     }
 
     public int Uses { get; private set; }
 
     /// <summary>Whether the rows are cached. Valid only after the whole query is planned.</summary>
-    private bool IsCached => _isFixed && (Uses > 1 || _around.Exists(outer => outer.IsUsed));
+    private bool IsCached => _isFixed && (Uses > 1 || _readerScopes.Exists(outer => outer.IsUsed));
 
     /// <param name="outer">The outer columns of the subquery that reads the rows; null if the reader runs only once.</param>
-    public Relation Use(OuterColumns? outer)
+    public Relation AddReader(OuterColumns? outer)
     {
         Uses++;
         if (outer is not null)
         {
-            _around.Add(outer);
+            _readerScopes.Add(outer);
             if (!_isFixed)
             {
-                outer.MarkRowsChanging(_home);
+                outer.MarkRowsChanging(_definingScope);
             }
         }
 
-        var rows = CreateCachingRelation(_rows, CachedAsync);
-        return rows with { Keys = _rows.Keys, CountAsync = async () => _kept?.Count ?? await _rows.CountAsync() };
+        var rows = CreateCachingRelation(_rows, ReadCachedRowsAsync);
+        return rows with { Keys = _rows.Keys, CountAsync = async () => _cachedRows?.Count ?? await _rows.CountAsync() };
     }
 
     /// <summary>Only the rows in which an expression has the wanted value. Cached rows are found through a hash index.</summary>
     /// <param name="wanted">May change with each read, but does not depend on the rows' columns.</param>
-    public Relation Use(Relation use, Compiled value, Compiled wanted)
+    public Relation CreateLookup(Relation use, Compiled value, Compiled wanted)
     {
         Dictionary<object?[], List<object?[]>>? byValue = null;
         return CreateCachingRelation(use, LookUpRowsAsync) with
@@ -65,7 +65,7 @@ internal sealed class SharedRows
                 await FillIndexAsync(byValue, value);
             }
 
-            if (Planner.Try(wanted, []) is { } item && byValue.TryGetValue([item], out var found))
+            if (Planner.EvaluateOrNull(wanted, []) is { } item && byValue.TryGetValue([item], out var found))
             {
                 foreach (var row in found)
                 {
@@ -95,9 +95,9 @@ internal sealed class SharedRows
     private async Task FillIndexAsync(Dictionary<object?[], List<object?[]>> index, Compiled value)
     {
         var reservation = _run.Hold();
-        await foreach (var row in CachedAsync())
+        await foreach (var row in ReadCachedRowsAsync())
         {
-            object?[] key = [Planner.Try(value, row)];
+            object?[] key = [Planner.EvaluateOrNull(value, row)];
             if (!index.TryGetValue(key, out var bucket))
             {
                 reservation.Grow(Sizes.Of(key) + (3 * Sizes.Entry));
@@ -109,14 +109,14 @@ internal sealed class SharedRows
         }
     }
 
-    private async IAsyncEnumerable<object?[]> CachedAsync()
+    private async IAsyncEnumerable<object?[]> ReadCachedRowsAsync()
     {
-        if (_kept is null)
+        if (_cachedRows is null)
         {
-            await LoadAsync();
+            await LoadCacheAsync();
         }
 
-        foreach (var row in _kept!)
+        foreach (var row in _cachedRows!)
         {
             _run.Cancellation.ThrowIfCancellationRequested();
             yield return row;
@@ -124,5 +124,5 @@ internal sealed class SharedRows
     }
 
     /// <remarks>The holding is not released, because the rows are kept until the query ends.</remarks>
-    private async Task LoadAsync() => _kept ??= await Parts.ListAsync(_rows, _run.Hold(), _run);
+    private async Task LoadCacheAsync() => _cachedRows ??= await Parts.LoadAllRowsAsync(_rows, _run.Hold(), _run);
 }

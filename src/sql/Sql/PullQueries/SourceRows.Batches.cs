@@ -6,7 +6,7 @@ namespace Milena.Sql.PullQueries;
 internal sealed partial class SourceRows
 {
     /// <summary>A reader's column buffers may take the budget divided by this. A query that needs more reads rows.</summary>
-    private const int BudgetShare = 64;
+    private const int BufferBudgetDivisor = 64;
 
     /// <summary>
     /// Formats with a schema registry are never read as batches: what their records mean, and whether they may be
@@ -21,7 +21,7 @@ internal sealed partial class SourceRows
                 return false;
             }
 
-            return _source.Decoder is not null || ChunkDecoder.Reads(_source);
+            return _source.Decoder is not null || ChunkDecoder.CanDecode(_source);
         }
     }
 
@@ -32,14 +32,14 @@ internal sealed partial class SourceRows
             return RowBatch.Of([found]);
         }
 
-        var pruner = Prune();
-        var range = RangeOf(pruner);
+        var pruner = CreatePruner();
+        var range = GetRecordRange(pruner);
         var logs = _run.Topics.Logs!;
-        var slots = NeededSlots();
+        var slots = MapColumnsToSlots();
         int[] needed = [.. slots.Where(slot => slot >= 0).Distinct()];
         var bufferBytes = (long)ChunkDecoder.BytesPerValue * ColumnBatch.MaxCount * (needed.Length + 1);
         var needsRowDecoder = _source.Decoder is not null && needed.Length > 0;
-        if (needsRowDecoder || pruner.MayDrop || bufferBytes > _run.Topics.Memory.MaxBytes / BudgetShare)
+        if (needsRowDecoder || pruner.MayDrop || bufferBytes > _run.Topics.Memory.MaxBytes / BufferBudgetDivisor)
         {
             return RowBatch.Of(await ScanAsync(keepsPartitions, cancellation));
         }
@@ -50,7 +50,7 @@ internal sealed partial class SourceRows
     }
 
     /// <summary>For each column of a row, the column of a <see cref="Chunk"/> that has its values; -1 if the query does not need it.</summary>
-    private int[] NeededSlots()
+    private int[] MapColumnsToSlots()
     {
         // Rows and chunks both have the keys, the values, and then the record's time, partition and offset.
         var columns = Rows.Scope.Columns;
@@ -58,14 +58,14 @@ internal sealed partial class SourceRows
         for (var index = 0; index < slots.Length; index++)
         {
             // WINDOW and WITHIN use ROWTIME without naming it.
-            var isImplicitlyUsed = index == _rowTime && !_functions.Dialect.Rules.HasRecordColumns;
-            var isNeeded = _isNamed(columns[index].Name) || isImplicitlyUsed;
+            var isImplicitlyUsed = index == _rowTimeIndex && !_functions.Dialect.Rules.HasRecordColumns;
+            var isNeeded = _isColumnUsed(columns[index].Name) || isImplicitlyUsed;
             slots[index] = isNeeded ? index : -1;
         }
 
-        if (_time is not null && slots[_rowTime] >= 0)
+        if (_timeColumn is not null && slots[_rowTimeIndex] >= 0)
         {
-            slots[_rowTime] = ChunkDecoder.TimeSlotOf(_source);
+            slots[_rowTimeIndex] = ChunkDecoder.FindTimeSlot(_source);
         }
 
         return slots;
@@ -74,10 +74,10 @@ internal sealed partial class SourceRows
     private async IAsyncEnumerable<Batch> ReadBatchesAsync(IAsyncEnumerable<Chunk> chunks, int[] slots, ScanPruner pruner, BlockSummaries? summaries)
     {
         using var scratch = new Scratch(_run.Memory);
-        var learner = summaries?.Learn();
+        var learner = summaries?.CreateLearner();
         await foreach (var chunk in chunks)
         {
-            learner?.See(chunk, slots);
+            learner?.ObserveChunk(chunk, slots);
             var from = 0;
             // Irregular records interrupt the columnar rows. The empty entry at the end emits the last run of rows.
             foreach (var (row, records) in chunk.Irregular.Append(new IrregularRecords(chunk.Count, [])))
@@ -91,7 +91,7 @@ internal sealed partial class SourceRows
 
                 if (records.Count > 0)
                 {
-                    yield return new RowBatch(ReadAsync(records.ToAsyncEnumerable(), pruner, learner));
+                    yield return new RowBatch(ReadWithFormatsAsync(records.ToAsyncEnumerable(), pruner, learner));
                 }
 
                 from = row;

@@ -15,7 +15,7 @@ internal sealed partial class SourceRows
         }
 
         var noun = keys.Count == 1 ? "key" : "keys";
-        return $"Key index lookup on {Shown(_source.Name)}: {keys.Count} {noun}";
+        return $"Key index lookup on {ToDialectName(_source.Name)}: {keys.Count} {noun}";
     }
 
     /// <returns>Null if the source has to be read in another way.</returns>
@@ -26,9 +26,9 @@ internal sealed partial class SourceRows
             return null;
         }
 
-        var pruner = Prune();
-        var records = await _run.Topics.LookUpAsync(_source, keys, pruner.Range(), cancellation);
+        var pruner = CreatePruner();
+        var records = await _run.Topics.LookUpAsync(_source, keys, pruner.ComputeRange(), cancellation);
         // A lookup sees only a few records of each block, so it cannot learn block summaries.
-        return records is null ? null : ReadAsync(records, pruner, learner: null);
+        return records is null ? null : ReadWithFormatsAsync(records, pruner, learner: null);
     }
 }

@@ -11,26 +11,26 @@ namespace Milena.Sql.PullQueries;
 /// <summary>The rows of a stream or table. Unreadable records are skipped and counted, as in persistent queries.</summary>
 internal sealed partial class SourceRows
 {
-    private const string TableScans = "ksql.query.pull.table.scan.enabled";
+    private const string TableScanSetting = "ksql.query.pull.table.scan.enabled";
 
     /// <summary>What decoding allocates for a byte of a record, without and with collections.</summary>
     public const int FlatGrowth = 4, NestedGrowth = 32;
 
-    private static readonly string[] Bounds = ["WINDOWSTART", "WINDOWEND"];
+    private static readonly string[] WindowBounds = ["WINDOWSTART", "WINDOWEND"];
 
     private readonly Source _source;
     private readonly FunctionCatalog _functions;
     private readonly Run _run;
     private readonly string _name;
-    private readonly RowTime? _time;
-    private readonly bool _isFilledHere;
-    private readonly int _firstValue;
-    private readonly int _rowTime;
-    private readonly RecordColumns _ofRecord;
+    private readonly RowTime? _timeColumn;
+    private readonly bool _isWrittenByQuery;
+    private readonly int _firstValueIndex;
+    private readonly int _rowTimeIndex;
+    private readonly RecordColumns _recordColumns;
     private IReadOnlyList<Expression> _conditions = [];
-    private Func<string, bool> _isNamed = _ => true;
+    private Func<string, bool> _isColumnUsed = _ => true;
     private Lazy<IReadOnlyList<byte[]>?> _keys = new(() => null);
-    private long? _count;
+    private long? _estimatedCount;
 
     /// <param name="name">The name by which the query refers to the source.</param>
     /// <param name="isFilledHere">Whether a query writes the source, and not another program.</param>
@@ -38,26 +38,26 @@ internal sealed partial class SourceRows
     {
         _source = source;
         _name = name;
-        _isFilledHere = isFilledHere;
+        _isWrittenByQuery = isFilledHere;
         _functions = functions;
         _run = run;
-        _time = RowTime.Of(source);
+        _timeColumn = RowTime.Of(source);
         var timeType = functions.Dialect.TimeType;
-        var keys = source.Keys.Select(ColumnOf).ToList();
+        var keys = source.Keys.Select(ToScopeColumn).ToList();
         if (source.Window is not null)
         {
-            keys.AddRange(Bounds.Select(bound => ColumnOf(new Column(bound, timeType))));
+            keys.AddRange(WindowBounds.Select(bound => ToScopeColumn(new Column(bound, timeType))));
         }
 
         keys = keys.ConvertAll(key => key with { IsKey = source.IsTable });
-        List<ScopeColumn> selectable = [.. keys, .. source.Values.Select(ColumnOf), .. source.Headers.Select(header => ColumnOf(header.Column))];
+        List<ScopeColumn> selectable = [.. keys, .. source.Values.Select(ToScopeColumn), .. source.Headers.Select(header => ToScopeColumn(header.Column))];
         List<ScopeColumn> allColumns = [.. selectable];
-        _firstValue = keys.Count;
+        _firstValueIndex = keys.Count;
         if (source.Decoder is null)
         {
-            _rowTime = AddHiddenColumn("ROWTIME", timeType);
+            _rowTimeIndex = AddHiddenColumn("ROWTIME", timeType);
             // With a TIMESTAMP column, ROWTIME is known only after the record is decoded.
-            var timeIndex = _time is null ? _rowTime : -1;
+            var timeIndex = _timeColumn is null ? _rowTimeIndex : -1;
             var partitionIndex = -1;
             var offsetIndex = -1;
             if (functions.Dialect.Rules.HasRecordColumns)
@@ -66,17 +66,17 @@ internal sealed partial class SourceRows
                 offsetIndex = AddHiddenColumn("ROWOFFSET", SqlType.Bigint);
             }
 
-            _ofRecord = new RecordColumns(keys.Count, timeIndex, partitionIndex, offsetIndex);
+            _recordColumns = new RecordColumns(keys.Count, timeIndex, partitionIndex, offsetIndex);
         }
         else
         {
-            _ofRecord = new RecordColumns(0, IndexOf("_timestamp"), IndexOf("_partition"), IndexOf("_offset"));
+            _recordColumns = new RecordColumns(0, IndexOf("_timestamp"), IndexOf("_partition"), IndexOf("_offset"));
         }
 
         Rows = Relation.Of(new Scope(allColumns), selectable, SplitAsync, run) with
         {
             Keys = source.IsTable ? [.. keys.Select(column => column.Name)] : [],
-            CountAsync = CountAsync,
+            CountAsync = EstimateCountAsync,
         };
         if (HasBatches)
         {
@@ -88,7 +88,7 @@ internal sealed partial class SourceRows
         int AddHiddenColumn(string column, SqlType type)
         {
             // A column of the source itself may be shown with the same name.
-            var hidden = ColumnOf(new Column(column, type));
+            var hidden = ToScopeColumn(new Column(column, type));
             if (IndexOf(hidden.Name) >= 0)
             {
                 hidden = hidden with { Name = $"${column}" };
@@ -103,7 +103,7 @@ internal sealed partial class SourceRows
 
     /// <summary>Restricts the read to the records that can satisfy the conditions. The caller still has to apply them to the rows.</summary>
     /// <exception cref="SqlException">The settings forbid to read whole tables, and the conditions name no key.</exception>
-    public void Narrow(IReadOnlyList<Expression> conditions)
+    public void PushDownConditions(IReadOnlyList<Expression> conditions)
     {
         _conditions = conditions;
 
@@ -122,37 +122,37 @@ internal sealed partial class SourceRows
 
     /// <summary>Lets the columns that the query does not name be null.</summary>
     /// <param name="isNamed">Is first called when the whole query is planned.</param>
-    public void Need(Func<string, bool> isNamed) => _isNamed = isNamed;
+    public void RestrictColumns(Func<string, bool> isNamed) => _isColumnUsed = isNamed;
 
-    private static List<object?> AllHeaders(StoredRecord record) =>
+    private static List<object?> ToHeaderStructs(StoredRecord record) =>
         [.. (record.Headers ?? []).Select(header => (object?)new object?[] { header.Key, header.Value })];
 
-    private static long LengthOf(in StoredRecord record) => (record.Key?.LongLength ?? 0) + (record.Value?.LongLength ?? 0);
+    private static long GetRecordLength(in StoredRecord record) => (record.Key?.LongLength ?? 0) + (record.Value?.LongLength ?? 0);
 
-    private string Shown(string column) => _source.Decoder is null ? _functions.Dialect.NameOf(column) : column;
+    private string ToDialectName(string column) => _source.Decoder is null ? _functions.Dialect.NameOf(column) : column;
 
-    private ScopeColumn ColumnOf(Column column) => new(_name, Shown(column.Name), column.Type);
+    private ScopeColumn ToScopeColumn(Column column) => new(_name, ToDialectName(column.Name), column.Type);
 
     private IReadOnlyList<byte[]>? FindKeys()
     {
         var finder = new KeyFinder(_source, _name, _conditions, _functions);
-        var keys = finder.Find(_isFilledHere);
+        var keys = finder.Find(_isWrittenByQuery);
         var needsTableScan = keys is null && _source.IsTable;
-        if (needsTableScan && Run.IsOff(_functions.Settings, TableScans) && !finder.NamesKeys())
+        if (needsTableScan && Run.IsSettingDisabled(_functions.Settings, TableScanSetting) && !finder.HasKeyConditions())
         {
             throw new SqlException(
-                $"This query would read the whole table, and {TableScans} is false. Name the keys in WHERE, or set it to true.");
+                $"This query would read the whole table, and {TableScanSetting} is false. Name the keys in WHERE, or set it to true.");
         }
 
         return keys;
     }
 
-    private ScanPruner Prune() => new(Rows.Scope, _ofRecord, _conditions, _functions);
+    private ScanPruner CreatePruner() => new(Rows.Scope, _recordColumns, _conditions, _functions);
 
-    private RecordRange RangeOf(ScanPruner pruner)
+    private RecordRange GetRecordRange(ScanPruner pruner)
     {
-        var range = pruner.Range();
-        if (_source is { IsTable: false, Decoder: null } && pruner.BoundedColumns() is { Count: > 0 } columns)
+        var range = pruner.ComputeRange();
+        if (_source is { IsTable: false, Decoder: null } && pruner.FindBoundedColumns() is { Count: > 0 } columns)
         {
             return range with { Summaries = new BlockSummaries(_source, columns) };
         }
@@ -160,11 +160,11 @@ internal sealed partial class SourceRows
         return range;
     }
 
-    private async Task<long> CountAsync()
+    private async Task<long> EstimateCountAsync()
     {
-        _count ??= _keys.Value?.Count;
-        _count ??= await _run.Topics.CountAsync(_source, RangeOf(Prune()), _run.Cancellation);
-        return _count.Value;
+        _estimatedCount ??= _keys.Value?.Count;
+        _estimatedCount ??= await _run.Topics.CountAsync(_source, GetRecordRange(CreatePruner()), _run.Cancellation);
+        return _estimatedCount.Value;
     }
 
     private async Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> SplitAsync(
@@ -180,8 +180,8 @@ internal sealed partial class SourceRows
 
     private async Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> ScanAsync(bool keepsPartitions, CancellationToken cancellation)
     {
-        var pruner = Prune();
-        var range = RangeOf(pruner);
+        var pruner = CreatePruner();
+        var range = GetRecordRange(pruner);
         IReadOnlyList<IAsyncEnumerable<StoredRecord>> parts;
         if (_keys.Value is { } keys)
         {
@@ -195,14 +195,14 @@ internal sealed partial class SourceRows
 
         if (_source.Decoder is not null)
         {
-            return [.. parts.Select(part => DecodeAsync(part, pruner))];
+            return [.. parts.Select(part => ReadWithDecoderAsync(part, pruner))];
         }
 
-        return [.. parts.Select(part => ReadAsync(part, pruner, range.Summaries?.Learn()))];
+        return [.. parts.Select(part => ReadWithFormatsAsync(part, pruner, range.Summaries?.CreateLearner()))];
     }
 
     private IAsyncEnumerable<StoredRecord> ReadRecordsOfKey(byte[] key, CancellationToken cancellation) =>
-        _run.Topics.ReadAsync(_source, key, cancellation).Where(record => IsOf(record.Key, key));
+        _run.Topics.ReadAsync(_source, key, cancellation).Where(record => MatchesKey(record.Key, key));
 
     private void ReportKeylessRecords()
     {
@@ -214,7 +214,7 @@ internal sealed partial class SourceRows
         }
     }
 
-    private bool IsOf(byte[]? key, byte[] wanted)
+    private bool MatchesKey(byte[]? key, byte[] wanted)
     {
         if (key is null || !key.AsSpan().StartsWith(wanted))
         {
@@ -225,31 +225,31 @@ internal sealed partial class SourceRows
         return key.Length == wanted.Length + windowLength;
     }
 
-    private async IAsyncEnumerable<object?[]> DecodeAsync(IAsyncEnumerable<StoredRecord> records, ScanPruner pruner)
+    private async IAsyncEnumerable<object?[]> ReadWithDecoderAsync(IAsyncEnumerable<StoredRecord> records, ScanPruner pruner)
     {
-        var decode = _source.Decoder!([.. _source.Values.Select(column => _isNamed(column.Name))]);
+        var decode = _source.Decoder!([.. _source.Values.Select(column => _isColumnUsed(column.Name))]);
         using var decodingMemory = new PeakMemory(_run.Memory);
         var probeRow = new object?[Rows.Scope.Columns.Count];
         await foreach (var record in records)
         {
-            _ofRecord.Fill(probeRow, record);
+            _recordColumns.Fill(probeRow, record);
             if (pruner.Admits(probeRow))
             {
-                decodingMemory.Fit(NestedGrowth * LengthOf(record));
+                decodingMemory.EnsureReserved(NestedGrowth * GetRecordLength(record));
                 yield return decode(record);
             }
         }
     }
 
-    private async IAsyncEnumerable<object?[]> ReadAsync(IAsyncEnumerable<StoredRecord> records, ScanPruner pruner, BlockSummaries.Learner? learner)
+    private async IAsyncEnumerable<object?[]> ReadWithFormatsAsync(IAsyncEnumerable<StoredRecord> records, ScanPruner pruner, BlockSummaries.Learner? learner)
     {
         var keyFormat = _source.CreateKeyFormat();
-        var valueFormat = _source.CreateValueFormat().Only(column => column == _source.TimeColumn || _isNamed(Shown(column)));
+        var valueFormat = _source.CreateValueFormat().Only(column => column == _source.TimeColumn || _isColumnUsed(ToDialectName(column)));
         using var decodingMemory = new PeakMemory(_run.Memory);
         var hasCollections = Rows.Selectable.Any(column => column.Type is ArrayType or MapType or StructType);
         var growth = hasCollections ? NestedGrowth : FlatGrowth;
         var width = Rows.Scope.Columns.Count;
-        var usedRecordColumns = _ofRecord with { Time = KeepIfUsed(_ofRecord.Time), Partition = KeepIfUsed(_ofRecord.Partition), Offset = KeepIfUsed(_ofRecord.Offset) };
+        var usedRecordColumns = _recordColumns with { Time = KeepIfUsed(_recordColumns.Time), Partition = KeepIfUsed(_recordColumns.Partition), Offset = KeepIfUsed(_recordColumns.Offset) };
         var row = new object?[width];
         await foreach (var record in records)
         {
@@ -258,12 +258,12 @@ internal sealed partial class SourceRows
                 continue;
             }
 
-            decodingMemory.Fit(growth * LengthOf(record));
+            decodingMemory.EnsureReserved(growth * GetRecordLength(record));
             usedRecordColumns.Fill(row, record);
-            var isNeeded = TryRead(record, row, keyFormat, valueFormat, pruner);
+            var isNeeded = TryReadRow(record, row, keyFormat, valueFormat, pruner);
 
             // A block with a dropped record gets no summary of its values, so that the next query reports the record too.
-            learner?.See(record, row, isDecoded: isNeeded);
+            learner?.ObserveRow(record, row, isDecoded: isNeeded);
             if (isNeeded)
             {
                 yield return row;
@@ -279,14 +279,14 @@ internal sealed partial class SourceRows
             }
 
             // WINDOW and WITHIN use ROWTIME without naming it.
-            var isUsed = !_functions.Dialect.Rules.HasRecordColumns || _isNamed(Rows.Scope.Columns[column].Name);
+            var isUsed = !_functions.Dialect.Rules.HasRecordColumns || _isColumnUsed(Rows.Scope.Columns[column].Name);
             return isUsed ? column : -1;
         }
     }
 
     /// <param name="row">May have the values of a record that was left out.</param>
     /// <returns>False where the record is not needed, cannot be read or has no time.</returns>
-    private bool TryRead(in StoredRecord record, object?[] row, RowFormat keyFormat, RowFormat valueFormat, ScanPruner pruner)
+    private bool TryReadRow(in StoredRecord record, object?[] row, RowFormat keyFormat, RowFormat valueFormat, ScanPruner pruner)
     {
         object?[]? key = null;
         RowProblem? problem;
@@ -297,7 +297,7 @@ internal sealed partial class SourceRows
             {
                 problem = RowProblems.TakeFailure(row, null);
             }
-            else if (ReadValue(record, row, key, valueFormat))
+            else if (TryReadValue(record, row, key, valueFormat))
             {
                 return true;
             }
@@ -342,29 +342,29 @@ internal sealed partial class SourceRows
         return values;
     }
 
-    private bool ReadValue(in StoredRecord record, object?[] row, object?[] key, RowFormat valueFormat)
+    private bool TryReadValue(in StoredRecord record, object?[] row, object?[] key, RowFormat valueFormat)
     {
         var value = valueFormat.Read(record.Value!);
-        value.AsSpan(0, _source.Values.Count).CopyTo(row.AsSpan(_firstValue));
-        if (_time is not null)
+        value.AsSpan(0, _source.Values.Count).CopyTo(row.AsSpan(_firstValueIndex));
+        if (_timeColumn is not null)
         {
             var recordTime = DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs);
-            var time = _time.Read(new Record<SqlKey, object?[]>(new SqlKey(key), value, recordTime), default).ToUnixTimeMilliseconds();
+            var time = _timeColumn.Read(new Record<SqlKey, object?[]>(new SqlKey(key), value, recordTime), default).ToUnixTimeMilliseconds();
             if (time < 0)
             {
                 return false;
             }
 
-            row[_rowTime] = time;
+            row[_rowTimeIndex] = time;
         }
 
         for (var i = 0; i < _source.Headers.Count; i++)
         {
             var name = _source.Headers[i].Header;
-            var column = _firstValue + _source.Values.Count + i;
+            var column = _firstValueIndex + _source.Values.Count + i;
             if (name is null)
             {
-                row[column] = AllHeaders(record);
+                row[column] = ToHeaderStructs(record);
             }
             else
             {

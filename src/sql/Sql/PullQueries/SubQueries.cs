@@ -10,8 +10,8 @@ namespace Milena.Sql.PullQueries;
 internal sealed class SubQueries
 {
     /// <summary>The maximum number of cached results, and their bytes.</summary>
-    private const int MaxKnown = 10_000;
-    private const int MaxKnownBytes = 16 << 20;
+    private const int MaxCachedResults = 10_000;
+    private const int MaxCachedBytes = 16 << 20;
     private const int CacheBudgetDivisor = 32;
     private const int StackBlockBytes = 64 << 10;
 
@@ -24,9 +24,9 @@ internal sealed class SubQueries
     private readonly FunctionCatalog _functions;
     private readonly Run _run;
     private readonly Lock _lock = new();
-    private readonly Dictionary<object?[], SubQueryResult> _known = new(RowEqualityComparer.Instance);
-    private long _knownBytes;
-    private SubQueryResult? _only;
+    private readonly Dictionary<object?[], SubQueryResult> _cachedResults = new(RowEqualityComparer.Instance);
+    private long _cachedBytes;
+    private SubQueryResult? _uncorrelatedResult;
 
     private SubQueries(SubQueryKind kind, Relation rows, OuterColumns outer, FunctionCatalog functions, Run run)
     {
@@ -37,7 +37,7 @@ internal sealed class SubQueries
         _run = run;
         if (!outer.IsUsed)
         {
-            run.First(async () => _only = await FindAsync(run.Hold()));
+            run.ScheduleAtStart(async () => _uncorrelatedResult = await ExecuteAsync(run.Hold()));
         }
     }
 
@@ -63,7 +63,7 @@ internal sealed class SubQueries
 
     private Compiled Compile(Compiled[] arguments, Compiled? value)
     {
-        SubQueryResult GetResult(object?[] row) => _only ?? Ask(Parts.ValuesOf(arguments, row));
+        SubQueryResult GetResult(object?[] row) => _uncorrelatedResult ?? GetOrComputeResult(Parts.EvaluateAll(arguments, row));
         if (_kind == SubQueryKind.Exists)
         {
             return new Compiled(SqlType.Boolean, row => GetResult(row).Values.Count > 0);
@@ -91,11 +91,11 @@ internal sealed class SubQueries
             SqlType.Boolean, row => operand.Evaluate(row) is { } wanted && GetResult(row).Contains(wanted, item) == true);
     }
 
-    private SubQueryResult Ask(object?[] arguments)
+    private SubQueryResult GetOrComputeResult(object?[] arguments)
     {
         lock (_lock)
         {
-            if (_known.TryGetValue(arguments, out var cached))
+            if (_cachedResults.TryGetValue(arguments, out var cached))
             {
                 return cached;
             }
@@ -103,13 +103,13 @@ internal sealed class SubQueries
             // Everything that the subquery reads is in memory, so this does not block.
             _outer.Values = arguments;
             using var reservation = _run.Hold();
-            var result = Find(reservation);
+            var result = ExecuteWithStackCheck(reservation);
             var bytes = reservation.Bytes + Sizes.Of(arguments) + (3 * Sizes.Entry);
             reservation.Dispose();
             ReserveCacheSpace(bytes);
             if (!_outer.ReadsChangingRows)
             {
-                _known[arguments] = result;
+                _cachedResults[arguments] = result;
             }
 
             return result;
@@ -119,32 +119,32 @@ internal sealed class SubQueries
     /// <summary>Clears the cache first if it is full. The caller holds the lock.</summary>
     private void ReserveCacheSpace(long bytes)
     {
-        var maxBytes = Math.Min(MaxKnownBytes, _run.Topics.Memory.MaxBytes / CacheBudgetDivisor);
-        if (_known.Count == MaxKnown || _knownBytes + bytes > maxBytes)
+        var maxBytes = Math.Min(MaxCachedBytes, _run.Topics.Memory.MaxBytes / CacheBudgetDivisor);
+        if (_cachedResults.Count == MaxCachedResults || _cachedBytes + bytes > maxBytes)
         {
-            _known.Clear();
-            _run.Memory.Add(-_knownBytes);
-            _knownBytes = 0;
+            _cachedResults.Clear();
+            _run.Memory.Add(-_cachedBytes);
+            _cachedBytes = 0;
         }
 
         _run.Memory.Add(bytes);
-        _knownBytes += bytes;
+        _cachedBytes += bytes;
     }
 
     /// <summary>Each query of a WITH can have the one before as its subquery, so the parser's limits do not bound the stack that they need.</summary>
-    private SubQueryResult Find(Run.Holding reservation)
+    private SubQueryResult ExecuteWithStackCheck(Run.Holding reservation)
     {
         // Two levels always fit. With what the runtime keeps free, these blocks hold the longest expression.
         const int UncheckedLevels = 2, RequiredBlocks = 8;
         try
         {
             Depth.Value++;
-            if (Depth.Value > UncheckedLevels && !HasStack(RequiredBlocks))
+            if (Depth.Value > UncheckedLevels && !HasFreeStack(RequiredBlocks))
             {
                 throw SqlError.Of(SqlError.StatementTooComplex, "stack depth limit exceeded");
             }
 
-            return FindAsync(reservation).GetAwaiter().GetResult();
+            return ExecuteAsync(reservation).GetAwaiter().GetResult();
         }
         finally
         {
@@ -154,7 +154,7 @@ internal sealed class SubQueries
 
     /// <summary>The runtime tells only whether 128 KiB are free, so this asks again behind each block of 64 KiB.</summary>
     [MethodImpl(MethodImplOptions.NoOptimization | MethodImplOptions.NoInlining)]
-    private static bool HasStack(int blocks)
+    private static bool HasFreeStack(int blocks)
     {
         if (!RuntimeHelpers.TryEnsureSufficientExecutionStack())
         {
@@ -163,11 +163,11 @@ internal sealed class SubQueries
 
         var blockBytes = blocks > 0 ? StackBlockBytes : 0;
         Span<byte> block = stackalloc byte[blockBytes];
-        return block.IsEmpty || HasStack(blocks - 1);
+        return block.IsEmpty || HasFreeStack(blocks - 1);
     }
 
     /// <exception cref="SqlException">There are several rows, and one value is wanted.</exception>
-    private async Task<SubQueryResult> FindAsync(Run.Holding reservation)
+    private async Task<SubQueryResult> ExecuteAsync(Run.Holding reservation)
     {
         var values = new List<object?>();
         await foreach (var row in _rows.Read())

@@ -20,7 +20,7 @@ internal static class Casts
             return value => value;
         }
 
-        var cast = FindAny(from, to, isExact);
+        var cast = FindConversion(from, to, isExact);
         var canChangeValue = to == SqlType.Integer || to == SqlType.Bigint || to == SqlType.Boolean || to is DecimalType;
         if (cast is null || !isExact || !canChangeValue)
         {
@@ -30,7 +30,7 @@ internal static class Casts
         return value =>
         {
             var result = cast(value);
-            if (!IsSame(value, result))
+            if (!IsValuePreserved(value, result))
             {
                 throw new ArithmeticException($"{Values.TextOf(value, from)} does not fit into {to}.");
             }
@@ -39,7 +39,7 @@ internal static class Casts
         };
     }
 
-    private static bool IsSame(object value, object? result) => (value, result) switch
+    private static bool IsValuePreserved(object value, object? result) => (value, result) switch
     {
         (string text, bool) => IsBoolean(text.Trim()),
         (double number, decimal or WideDecimal) => Decimals.Compare(Decimals.Of(number), result) == 0,
@@ -48,29 +48,29 @@ internal static class Casts
         _ => Decimals.Compare(value, result!) == 0,
     };
 
-    private static Func<object, object?>? FindAny(SqlType from, SqlType to, bool isExact)
+    private static Func<object, object?>? FindConversion(SqlType from, SqlType to, bool isExact)
     {
         return (from, to) switch
         {
             (_, DecimalType type) when from == SqlType.Double => value => Decimals.Fit(Decimals.Of((double)value, type.Precision), type),
-            (_, DecimalType type) when from == SqlType.String => value => Read((string)value, type),
+            (_, DecimalType type) when from == SqlType.String => value => ParseDecimal((string)value, type),
             (_, DecimalType type) when from.IsNumber => value => Decimals.Fit(value, type),
-            (ArrayType or MapType or StructType, _) when to == SqlType.String => value => TextOfCollection(value, from),
+            (ArrayType or MapType or StructType, _) when to == SqlType.String => value => FormatCollection(value, from),
             _ when to == SqlType.String && from != SqlType.Bytes => value => Values.TextOf(value, from),
             _ when to == SqlType.Integer && from.IsNumber => ToInteger,
             _ when to == SqlType.Bigint && from.IsNumber => ToBigint,
             _ when to == SqlType.Double && from.IsNumber => value => Decimals.ToDouble(value),
-            _ when from == SqlType.String => FromText(to),
+            _ when from == SqlType.String => FindTextParser(to),
             _ when from == SqlType.Timestamp && to == SqlType.Time => value => Values.TimeOfDay((long)value),
-            _ when from == SqlType.Timestamp && to == SqlType.Date => value => Values.DaysOf((long)value),
-            _ when from == SqlType.Date && to == SqlType.Timestamp => value => Values.MsOf((int)value),
+            _ when from == SqlType.Timestamp && to == SqlType.Date => value => Values.MsToDays((long)value),
+            _ when from == SqlType.Date && to == SqlType.Timestamp => value => Values.DaysToMs((int)value),
             (ArrayType source, ArrayType target) when Find(source.Item, target.Item, isExact) is { } castItem =>
                 CreateArrayCast(castItem),
             (MapType source, MapType target)
                 when Find(source.Key, target.Key, isExact) is { } castKey
                     && Find(source.Value, target.Value, isExact) is { } castValue =>
                 CreateMapCast(castKey, castValue),
-            (StructType source, StructType target) => OfStructs(source, target, isExact),
+            (StructType source, StructType target) => FindStructCast(source, target, isExact),
             _ => null,
         };
     }
@@ -174,10 +174,10 @@ internal static class Casts
     };
 
     /// <exception cref="ArithmeticException">The number has more digits before the point than the type.</exception>
-    public static object Read(string text, DecimalType type) => Decimals.Fit(Decimals.Parse(text), type);
+    public static object ParseDecimal(string text, DecimalType type) => Decimals.Fit(Decimals.Parse(text), type);
 
     /// <summary>Also reserves memory for the text, in which each struct repeats the names of its fields.</summary>
-    public static string TextOfCollection(object value, SqlType type)
+    public static string FormatCollection(object value, SqlType type)
     {
         Allocations.ReserveEncoding(value, type);
         return Values.TextOf(value, type);
@@ -188,27 +188,27 @@ internal static class Casts
     {
         long number => unchecked((int)number),
         double number => double.IsNaN(number) ? 0 : (int)Math.Clamp(number, int.MinValue, int.MaxValue),
-        _ => unchecked((int)LowBits(value)),
+        _ => unchecked((int)GetLowBits(value)),
     };
 
     private static object ToBigint(object value) => value switch
     {
         int number => (long)number,
         double number => long.CreateSaturating(number),
-        _ => LowBits(value),
+        _ => GetLowBits(value),
     };
 
     /// <summary>The low 64 bits, which is what Java keeps of a number that is too large.</summary>
-    private static long LowBits(object value) =>
+    private static long GetLowBits(object value) =>
         unchecked((long)(ulong)(Decimals.Unscaled(Decimals.Round(value, 0, Rounding.TowardZero), 0) & ulong.MaxValue));
 
-    private static Func<object, object?>? FromText(SqlType to) => to switch
+    private static Func<object, object?>? FindTextParser(SqlType to) => to switch
     {
         _ when to == SqlType.Boolean => value => ParseBoolean((string)value),
         _ when to == SqlType.Integer => value => int.Parse(((string)value).Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture),
         _ when to == SqlType.Bigint => value => long.Parse(((string)value).Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture),
         _ when to == SqlType.Double => value => ParseFiniteDouble((string)value),
-        _ when to == SqlType.Bytes => value => Values.OfBase64(((string)value).Trim()),
+        _ when to == SqlType.Bytes => value => Values.DecodeBase64(((string)value).Trim()),
         _ when to == SqlType.Date => value => TimeTexts.ParseDate(((string)value).Trim()),
         _ when to == SqlType.Time => value => TimeTexts.ParseTime(((string)value).Trim()),
         _ when to == SqlType.Timestamp => value => TimeTexts.ParseTimestamp(((string)value).Trim()),
@@ -238,7 +238,7 @@ internal static class Casts
     }
 
     /// <summary>Matches fields by name. A field that the source lacks is null.</summary>
-    private static Func<object, object?>? OfStructs(StructType source, StructType target, bool isExact)
+    private static Func<object, object?>? FindStructCast(StructType source, StructType target, bool isExact)
     {
         var sourceNames = source.Fields.Select(field => field.Name).ToList();
         var fieldCasts = new List<(int SourceIndex, int TargetIndex, Func<object, object?> Cast)>();

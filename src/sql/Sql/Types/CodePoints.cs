@@ -18,10 +18,10 @@ internal static class CodePoints
     }
 
     /// <summary>The characters from one index up to another, as far as the text has them.</summary>
-    public static string Part(string text, long from, long to) => to > from ? text[IndexOf(text, from)..IndexOf(text, to)] : "";
+    public static string Substring(string text, long from, long to) => to > from ? text[ToUtf16Index(text, from)..ToUtf16Index(text, to)] : "";
 
     /// <summary>Converts a zero-based index of code points to a UTF-16 index, which is at most the string's length.</summary>
-    public static int IndexOf(string text, long characters)
+    public static int ToUtf16Index(string text, long characters)
     {
         var index = (int)Math.Clamp(characters, 0, text.Length);
         if (!text.AsSpan(0, index).ContainsAnyInRange('\uD800', '\uDFFF'))

@@ -6,7 +6,7 @@ namespace Milena.Sql.Types;
 /// <summary>A DECIMAL with more significant digits than a <see cref="decimal"/> holds. Its fraction does not end with a zero.</summary>
 internal sealed record WideDecimal(BigInteger Unscaled, int Scale)
 {
-    public override string ToString() => Decimals.TextOf(this, Scale);
+    public override string ToString() => Decimals.Format(this, Scale);
 }
 
 /// <summary>Calculates with the values of DECIMAL, which have as many digits as their types say.</summary>
@@ -38,7 +38,7 @@ internal static class Decimals
         var magnitude = BigInteger.Abs(unscaled);
         if (scale < 0)
         {
-            magnitude *= Power(-scale);
+            magnitude *= PowerOfTen(-scale);
         }
 
         // Removing trailing zeros from the fraction may make the number fit into a decimal.
@@ -124,14 +124,14 @@ internal static class Decimals
     public static BigInteger Unscaled(object value, int scale) => Unscaled(value, scale, Rounding.HalfAway);
 
     /// <summary>The digits without an exponent, and at least <paramref name="scale"/> of them behind the point.</summary>
-    public static string TextOf(object value, int scale)
+    public static string Format(object value, int scale)
     {
         if (value is decimal narrow && narrow.Scale >= scale)
         {
             return narrow.ToString(CultureInfo.InvariantCulture);
         }
 
-        var places = Math.Max(Math.Min(scale, MaxDigits), PartsOf(value).Scale);
+        var places = Math.Max(Math.Min(scale, MaxDigits), Decompose(value).Scale);
         var unscaled = Unscaled(value, places);
         // A short number such as 1e999 has a long text, which its caller copies again.
         CallGuard.Reserve((int)Growth.Usual * (places + unscaled.GetBitLength()));
@@ -142,9 +142,9 @@ internal static class Decimals
     }
 
     /// <summary>The type of a literal.</summary>
-    public static DecimalType TypeOf(object value)
+    public static DecimalType InferLiteralType(object value)
     {
-        var (unscaled, scale) = PartsOf(value);
+        var (unscaled, scale) = Decompose(value);
         return new DecimalType(Math.Max(scale + 1, BigInteger.Abs(unscaled).ToString(CultureInfo.InvariantCulture).Length), scale);
     }
 
@@ -160,7 +160,7 @@ internal static class Decimals
             var rounded = Math.Round(Convert.ToDecimal(value, null), places, MidpointRounding.AwayFromZero);
             if (integerDigits <= NarrowDigits && Math.Abs(rounded) >= NarrowPowers[Math.Max(integerDigits, 0)])
             {
-                throw TooLarge(value, type);
+                throw CreateOverflowError(value, type);
             }
 
             // Adding a zero with this scale pads the number with trailing zeros.
@@ -168,9 +168,9 @@ internal static class Decimals
         }
 
         var unscaled = Unscaled(value, scale);
-        if (BigInteger.Abs(unscaled) >= Power(integerDigits + scale))
+        if (BigInteger.Abs(unscaled) >= PowerOfTen(integerDigits + scale))
         {
-            throw TooLarge(value, type);
+            throw CreateOverflowError(value, type);
         }
 
         return Of(unscaled, scale);
@@ -179,7 +179,7 @@ internal static class Decimals
     /// <param name="places">How many digits stay behind the point; a negative number rounds before it.</param>
     public static object Round(object value, int places, Rounding rounding)
     {
-        if (places >= PartsOf(value).Scale)
+        if (places >= Decompose(value).Scale)
         {
             return value;
         }
@@ -197,7 +197,7 @@ internal static class Decimals
             return first.CompareTo(second);
         }
 
-        var scale = Math.Max(PartsOf(left).Scale, PartsOf(right).Scale);
+        var scale = Math.Max(Decompose(left).Scale, Decompose(right).Scale);
         return Unscaled(left, scale).CompareTo(Unscaled(right, scale));
     }
 
@@ -207,7 +207,7 @@ internal static class Decimals
     /// <exception cref="ArithmeticException">The result does not fit the type, or the divisor is zero.</exception>
     public static object Calculate(string sign, object left, object right, DecimalType type, bool isRounded = false)
     {
-        if (left is decimal x && right is decimal y && (isRounded || IsExact(sign, x, y, type)))
+        if (left is decimal x && right is decimal y && (isRounded || CanCalculateAsDecimal(sign, x, y, type)))
         {
             return Fit(CalculateNarrow(sign, x, y), type);
         }
@@ -226,11 +226,11 @@ internal static class Decimals
 
     private static object CalculateWide(string sign, object left, object right, int quotientScale)
     {
-        var (leftUnscaled, leftScale) = PartsOf(left);
-        var (rightUnscaled, rightScale) = PartsOf(right);
+        var (leftUnscaled, leftScale) = Decompose(left);
+        var (rightUnscaled, rightScale) = Decompose(right);
         var commonScale = Math.Max(leftScale, rightScale);
-        var leftAligned = leftUnscaled * Power(commonScale - leftScale);
-        var rightAligned = rightUnscaled * Power(commonScale - rightScale);
+        var leftAligned = leftUnscaled * PowerOfTen(commonScale - leftScale);
+        var rightAligned = rightUnscaled * PowerOfTen(commonScale - rightScale);
         switch (sign)
         {
             case "+":
@@ -241,7 +241,7 @@ internal static class Decimals
                 return Of(leftUnscaled * rightUnscaled, leftScale + rightScale);
             case "/":
                 // The divisor must not be negative, so its sign moves to the dividend.
-                var dividend = leftAligned * Power(quotientScale) * rightAligned.Sign;
+                var dividend = leftAligned * PowerOfTen(quotientScale) * rightAligned.Sign;
                 return Of(Divide(dividend, BigInteger.Abs(rightAligned), Rounding.HalfAway), quotientScale);
             default:
                 return Of(leftAligned % rightAligned, commonScale);
@@ -249,7 +249,7 @@ internal static class Decimals
     }
 
     /// <summary>Whether a <see cref="decimal"/> has space for the result. Otherwise its operators round silently.</summary>
-    private static bool IsExact(string sign, decimal left, decimal right, DecimalType type)
+    private static bool CanCalculateAsDecimal(string sign, decimal left, decimal right, DecimalType type)
     {
         if (type.Precision <= NarrowDigits)
         {
@@ -268,7 +268,7 @@ internal static class Decimals
         return Math.Abs(left) < limit && Math.Abs(right) < limit;
     }
 
-    public static (BigInteger Unscaled, int Scale) PartsOf(object value)
+    public static (BigInteger Unscaled, int Scale) Decompose(object value)
     {
         if (value is WideDecimal wide)
         {
@@ -285,13 +285,13 @@ internal static class Decimals
 
     private static BigInteger Unscaled(object value, int scale, Rounding rounding)
     {
-        var (unscaled, valueScale) = PartsOf(value);
+        var (unscaled, valueScale) = Decompose(value);
         if (scale >= valueScale)
         {
-            return unscaled * Power(scale - valueScale);
+            return unscaled * PowerOfTen(scale - valueScale);
         }
 
-        return Divide(unscaled, Power(valueScale - scale), rounding);
+        return Divide(unscaled, PowerOfTen(valueScale - scale), rounding);
     }
 
     /// <param name="divisor">Not negative.</param>
@@ -310,9 +310,9 @@ internal static class Decimals
         return roundsAwayFromZero ? quotient + remainder.Sign : quotient;
     }
 
-    public static BigInteger Power(int digits) => digits < Powers.Length ? Powers[Math.Max(digits, 0)] : BigInteger.Pow(10, digits);
+    public static BigInteger PowerOfTen(int digits) => digits < Powers.Length ? Powers[Math.Max(digits, 0)] : BigInteger.Pow(10, digits);
 
-    private static ArithmeticException TooLarge(object value, DecimalType type) => new($"{TextOf(value, 0)} does not fit into {type}.");
+    private static ArithmeticException CreateOverflowError(object value, DecimalType type) => new($"{Format(value, 0)} does not fit into {type}.");
 }
 
 internal enum Rounding

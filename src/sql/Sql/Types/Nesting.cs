@@ -14,23 +14,23 @@ internal static class Nesting
     private const int MaxComputedParts = 100_000;
 
     /// <summary>The levels of JSON within the description of a type.</summary>
-    public static int Of(SqlType type) => type switch
+    public static int GetDepth(SqlType type) => type switch
     {
-        ArrayType array => 1 + Of(array.Item),
-        MapType map => 1 + Math.Max(Of(map.Key), Of(map.Value)),
-        StructType fields => fields.Fields.Select(field => OfStruct + Of(field.Type)).DefaultIfEmpty(1).Max(),
+        ArrayType array => 1 + GetDepth(array.Item),
+        MapType map => 1 + Math.Max(GetDepth(map.Key), GetDepth(map.Value)),
+        StructType fields => fields.Fields.Select(field => OfStruct + GetDepth(field.Type)).DefaultIfEmpty(1).Max(),
         DecimalType => 1,
         _ => 0,
     };
 
     /// <param name="name">The name of the column or type.</param>
     /// <exception cref="SqlException">The type is nested too deeply.</exception>
-    public static SqlType Checked(string name, SqlType type)
+    public static SqlType CheckDepth(string name, SqlType type)
     {
-        if (Of(type) > MaxDepth)
+        if (GetDepth(type) > MaxDepth)
         {
             throw new SqlException(
-                $"`{name}` is nested {Of(type)} levels deep, and a type may have {MaxDepth}. ARRAY, MAP and DECIMAL count as one, STRUCT as {OfStruct}.");
+                $"`{name}` is nested {GetDepth(type)} levels deep, and a type may have {MaxDepth}. ARRAY, MAP and DECIMAL count as one, STRUCT as {OfStruct}.");
         }
 
         return type;
@@ -41,7 +41,7 @@ internal static class Nesting
     /// bound it, and values are compared and written recursively.
     /// </summary>
     /// <exception cref="SqlException">The type is too deep or too large.</exception>
-    public static SqlType Computed(SqlType type)
+    public static SqlType CheckComputedType(SqlType type)
     {
         var partCount = 0;
         if (!IsWithinLimits(type, MaxComputedDepth))

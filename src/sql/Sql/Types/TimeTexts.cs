@@ -11,21 +11,21 @@ internal static partial class TimeTexts
     private const int EraDays = 146_097;
     private const int EraBaseYear = 2000;
 
-    private static readonly string[] Dates = ["yyyy-MM-dd", "yyyy-MM", "yyyy"];
-    private static readonly string[] Times = ["HH:mm:ss.FFFFFFF", "HH:mm:ss", "HH:mm", "H:mm:ss", "H:mm", "HH"];
+    private static readonly string[] DateFormats = ["yyyy-MM-dd", "yyyy-MM", "yyyy"];
+    private static readonly string[] TimeFormats = ["HH:mm:ss.FFFFFFF", "HH:mm:ss", "HH:mm", "H:mm:ss", "H:mm", "HH"];
 
     /// <summary>As in ISO 8601, a year before 0 or after 9999 has a sign.</summary>
-    public static string OfDate(long days)
+    public static string FormatDate(long days)
     {
         var (eras, dayOfEra) = Math.DivRem(days, EraDays);
-        var date = Values.DateOf((int)dayOfEra);
+        var date = Values.FromEpochDays((int)dayOfEra);
         var year = date.Year + (eras * EraYears);
         var sign = year > 9999 ? "+" : "";
         return string.Create(CultureInfo.InvariantCulture, $"{sign}{year:0000}-{date:MM-dd}");
     }
 
     /// <summary>Seconds are left out where they are 0, and milliseconds always. The end of the day is 24:00.</summary>
-    public static string OfTime(int ms)
+    public static string FormatTime(int ms)
     {
         var sign = ms < 0 ? "-" : "";
         var (totalMinutes, seconds) = Math.DivRem(Math.Abs(ms / 1000), 60);
@@ -38,10 +38,10 @@ internal static partial class TimeTexts
         return string.Create(CultureInfo.InvariantCulture, $"{sign}{hours:00}:{minutes:00}:{seconds:00}");
     }
 
-    public static string OfTimestamp(long ms)
+    public static string FormatTimestamp(long ms)
     {
-        var date = OfDate(Values.FloorToDays(ms));
-        var time = Values.TimeOf(Values.TimeOfDay(ms));
+        var date = FormatDate(Values.FloorToDays(ms));
+        var time = Values.FromEpochMs(Values.TimeOfDay(ms));
         return string.Create(CultureInfo.InvariantCulture, $"{date}T{time:HH:mm:ss.fff}");
     }
 
@@ -54,14 +54,14 @@ internal static partial class TimeTexts
             throw new FormatException($"'{text}' has a time of day, and a DATE has none.");
         }
 
-        return Values.DaysOf(ParseTimestamp(text));
+        return Values.MsToDays(ParseTimestamp(text));
     }
 
     /// <returns>Milliseconds since midnight.</returns>
     /// <exception cref="FormatException">The string is not a valid time of day.</exception>
     public static int ParseTime(string text)
     {
-        if (!TimeOnly.TryParseExact(text, Times, CultureInfo.InvariantCulture, DateTimeStyles.None, out var time))
+        if (!TimeOnly.TryParseExact(text, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.None, out var time))
         {
             throw new FormatException($"'{text}' is no time such as 12:30:15.");
         }
@@ -92,7 +92,7 @@ internal static partial class TimeTexts
             dateText = string.Create(CultureInfo.InvariantCulture, $"{equivalentYear}{dateText[farYear.Length..]}");
         }
 
-        if (!DateOnly.TryParseExact(dateText, Dates, CultureInfo.InvariantCulture, DateTimeStyles.None, out var date))
+        if (!DateOnly.TryParseExact(dateText, DateFormats, CultureInfo.InvariantCulture, DateTimeStyles.None, out var date))
         {
             throw new FormatException($"'{text}' is no timestamp such as 2026-05-01T12:30:15.");
         }

@@ -13,13 +13,13 @@ internal static class Values
     {
         _ when type == SqlType.Boolean => (bool)value ? "true" : "false",
         _ when type == SqlType.Double => TextOf((double)value),
-        _ when type == SqlType.Date => TimeTexts.OfDate((int)value),
-        _ when type == SqlType.Time => TimeTexts.OfTime((int)value),
-        _ when type == SqlType.Timestamp => TimeTexts.OfTimestamp((long)value),
+        _ when type == SqlType.Date => TimeTexts.FormatDate((int)value),
+        _ when type == SqlType.Time => TimeTexts.FormatTime((int)value),
+        _ when type == SqlType.Timestamp => TimeTexts.FormatTimestamp((long)value),
         _ when type == SqlType.Bytes => Convert.ToBase64String((byte[])value),
-        DecimalType decimalType when value is WideDecimal => Decimals.TextOf(value, decimalType.Scale),
+        DecimalType decimalType when value is WideDecimal => Decimals.Format(value, decimalType.Scale),
         // A decimal is not padded beyond the zeros that it has space for: this text may be a key that earlier versions have stored.
-        DecimalType => Decimals.TextOf(value, 0),
+        DecimalType => Decimals.Format(value, 0),
         ArrayType array => $"[{string.Join(", ", FormatItems((IList)value, array))}]",
         MapType map => $"{{{string.Join(", ", FormatEntries((IDictionary<object, object?>)value, map))}}}",
         StructType structType => $"Struct{{{string.Join(",", FormatFields((object?[])value, structType))}}}",
@@ -56,14 +56,14 @@ internal static class Values
 
     /// <summary>Decodes base64, with or without padding.</summary>
     /// <exception cref="FormatException">The string is not valid base64.</exception>
-    public static byte[] OfBase64(string text) => Convert.FromBase64String(text.PadRight((text.Length + 3) / 4 * 4, '='));
+    public static byte[] DecodeBase64(string text) => Convert.FromBase64String(text.PadRight((text.Length + 3) / 4 * 4, '='));
 
-    public static DateTime DateOf(int days) => DateTime.UnixEpoch.AddDays(days);
+    public static DateTime FromEpochDays(int days) => DateTime.UnixEpoch.AddDays(days);
 
-    public static DateTime TimeOf(long ms) => DateTime.UnixEpoch.AddMilliseconds(ms);
+    public static DateTime FromEpochMs(long ms) => DateTime.UnixEpoch.AddMilliseconds(ms);
 
     /// <exception cref="OverflowException">The day is more than five million years away.</exception>
-    public static int DaysOf(long ms) => checked((int)FloorToDays(ms));
+    public static int MsToDays(long ms) => checked((int)FloorToDays(ms));
 
     public static long FloorToDays(long ms)
     {
@@ -73,7 +73,7 @@ internal static class Values
 
     public static int TimeOfDay(long ms) => (int)(((ms % MsPerDay) + MsPerDay) % MsPerDay);
 
-    public static long MsOf(int days) => days * MsPerDay;
+    public static long DaysToMs(int days) => days * MsPerDay;
 
     /// <summary>Whether two values of one type are the same. Arrays, maps and structs are compared by what is in them.</summary>
     public static bool AreEqual(object? left, object? right) => (left, right) switch
@@ -148,10 +148,10 @@ internal static class Values
     }
 
     private static IEnumerable<string> FormatItems(IList items, ArrayType type) =>
-        items.Cast<object?>().Select(item => TextWithNull(item, type.Item));
+        items.Cast<object?>().Select(item => FormatNullable(item, type.Item));
 
     private static IEnumerable<string> FormatEntries(IDictionary<object, object?> map, MapType type) =>
-        map.Select(entry => $"{TextOf(entry.Key, type.Key)}={TextWithNull(entry.Value, type.Value)}");
+        map.Select(entry => $"{TextOf(entry.Key, type.Key)}={FormatNullable(entry.Value, type.Value)}");
 
     private static IEnumerable<string> FormatFields(object?[] values, StructType type)
     {
@@ -164,5 +164,5 @@ internal static class Values
         }
     }
 
-    private static string TextWithNull(object? value, SqlType type) => value is null ? "null" : TextOf(value, type);
+    private static string FormatNullable(object? value, SqlType type) => value is null ? "null" : TextOf(value, type);
 }

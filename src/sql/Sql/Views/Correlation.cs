@@ -17,7 +17,7 @@ internal sealed class Correlation(Scope outer, ViewContext context)
     public Scope Outer => outer;
 
     /// <summary>The outer columns that the subquery uses.</summary>
-    public IReadOnlyList<Expression> Arguments => _parameters.ConvertAll(parameter => RowSteps.NameOf(parameter.Outer));
+    public IReadOnlyList<Expression> Arguments => _parameters.ConvertAll(parameter => RowSteps.ToReference(parameter.Outer));
 
     /// <summary>Inner values, and the hidden columns that they become.</summary>
     public List<(Expression Value, ScopeColumn Column)> Carried { get; } = [];
@@ -32,9 +32,9 @@ internal sealed class Correlation(Scope outer, ViewContext context)
     public object?[]? Default { get; set; }
 
     /// <summary>Takes a condition over if it names an outer column.</summary>
-    public bool TryTake(Expression condition, Scope inner)
+    public bool TryTakeCondition(Expression condition, Scope inner)
     {
-        if (!Names.ColumnsOf(condition).Exists(column => IsOuterColumn(column, inner)))
+        if (!Names.GetColumnReferences(condition).Exists(column => IsOuterColumn(column, inner)))
         {
             return false;
         }
@@ -55,7 +55,7 @@ internal sealed class Correlation(Scope outer, ViewContext context)
 
     /// <summary>The conditions of the join.</summary>
     /// <param name="arguments">What the outer rows have for <see cref="Arguments"/>.</param>
-    public List<Expression> On(IReadOnlyList<Expression> arguments)
+    public List<Expression> GetJoinConditions(IReadOnlyList<Expression> arguments)
     {
         return Conditions.ConvertAll(condition => condition.ReplaceColumns(ReplacePlaceholder));
 
@@ -71,11 +71,11 @@ internal sealed class Correlation(Scope outer, ViewContext context)
         }
     }
 
-    private bool IsOuterColumn(ColumnReference column, Scope inner) => !inner.Has(column) && outer.Has(column);
+    private bool IsOuterColumn(ColumnReference column, Scope inner) => !inner.HasColumn(column) && outer.HasColumn(column);
 
     private bool UsesOneSide(Expression value, Scope inner, bool isOuter)
     {
-        var columns = Names.ColumnsOf(value);
+        var columns = Names.GetColumnReferences(value);
         return columns.Count > 0 && columns.TrueForAll(column => IsOuterColumn(column, inner) == isOuter);
     }
 
@@ -96,32 +96,32 @@ internal sealed class Correlation(Scope outer, ViewContext context)
         // The inner value is grouped as the comparison sees it: a cast may make different values equal.
         var (innerKey, _) = hashKeys;
         var groupedValue = innerKey.Type == compiledInner.Type ? innerValue : new Cast(innerValue, innerKey.Type!);
-        Conditions.Add(new Binary("=", RewriteForJoin(outerValue, inner), Carry(groupedValue, inner)));
+        Conditions.Add(new Binary("=", RewriteForJoin(outerValue, inner), AddCarriedColumn(groupedValue, inner)));
         return true;
     }
 
     /// <summary>Replaces outer columns with placeholders, and inner columns with hidden columns.</summary>
     private Expression RewriteForJoin(Expression value, Scope inner) => value.ReplaceColumns(part => part switch
     {
-        ColumnReference column when IsOuterColumn(column, inner) => ParameterOf(outer.TryFind(column)!),
-        ColumnReference column => Carry(column, inner),
+        ColumnReference column when IsOuterColumn(column, inner) => GetOrAddPlaceholder(outer.TryFind(column)!),
+        ColumnReference column => AddCarriedColumn(column, inner),
         _ => null,
     });
 
-    private ColumnReference ParameterOf(ScopeColumn column)
+    private ColumnReference GetOrAddPlaceholder(ScopeColumn column)
     {
         if (!_parameters.Exists(parameter => parameter.Outer == column))
         {
             _parameters.Add((column, context.NewColumn(column.Type)));
         }
 
-        return RowSteps.NameOf(_parameters.Find(parameter => parameter.Outer == column).Placeholder);
+        return RowSteps.ToReference(_parameters.Find(parameter => parameter.Outer == column).Placeholder);
     }
 
-    private ColumnReference Carry(Expression value, Scope inner)
+    private ColumnReference AddCarriedColumn(Expression value, Scope inner)
     {
         var type = context.Functions.CreateCompiler(inner).Compile(value).Type ?? SqlType.String;
-        Carried.Add((inner.Qualified(value), context.NewColumn(type) with { Label = ExpressionText.Of(value) }));
-        return RowSteps.NameOf(Carried[^1].Column);
+        Carried.Add((inner.QualifyColumns(value), context.NewColumn(type) with { Label = ExpressionText.Of(value) }));
+        return RowSteps.ToReference(Carried[^1].Column);
     }
 }

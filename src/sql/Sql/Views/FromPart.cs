@@ -20,7 +20,7 @@ internal sealed record FromPart(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
     public static FromPart Of(ViewNode node, ViewContext context) => new(node.Scope, node.Selectable, conditions => node.Where(conditions, context));
 
     /// <summary>Whether a condition names a column, and only columns of this part.</summary>
-    public bool Decides(Expression condition) => Names.ColumnsOf(condition) is { Count: > 0 } columns && columns.TrueForAll(Scope.Has);
+    public bool CanEvaluate(Expression condition) => Names.GetColumnReferences(condition) is { Count: > 0 } columns && columns.TrueForAll(Scope.HasColumn);
 }
 
 /// <summary>Joins a part of FROM that depends on the rows before it, or that is small and constant.</summary>
@@ -29,31 +29,31 @@ internal sealed record FromPart(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
 internal sealed record Lateral(IReadOnlyList<Expression> Arguments, Func<ViewNode, List<Expression>, bool, ViewNode> Join)
 {
     /// <summary>For a subquery that reads sources.</summary>
-    public static Lateral Of(ViewNode rows, Correlation correlation, ViewContext context) => new(correlation.Arguments, (left, on, keepsLeft) =>
+    public static Lateral ForSubquery(ViewNode rows, Correlation correlation, ViewContext context) => new(correlation.Arguments, (left, on, keepsLeft) =>
     {
-        var correlationConditions = correlation.On(correlation.Arguments);
+        var correlationConditions = correlation.GetJoinConditions(correlation.Arguments);
         var selectable = (IReadOnlyList<ScopeColumn>)[.. left.Selectable, .. rows.Selectable];
         if (correlation.Default is not { } defaults)
         {
-            return new JoinStep(left, rows, [.. correlationConditions, .. on], keepsLeft, keepsRight: false, context).Pairs(selectable);
+            return new JoinStep(left, rows, [.. correlationConditions, .. on], keepsLeft, keepsRight: false, context).CreateJoinNode(selectable);
         }
 
         if (keepsLeft && on.Count > 0)
         {
-            throw ViewContext.Unsupported("a LEFT JOIN LATERAL that has a condition and aggregates without GROUP BY", "Write ON true.");
+            throw ViewContext.CreateUnsupportedError("a LEFT JOIN LATERAL that has a condition and aggregates without GROUP BY", "Write ON true.");
         }
 
         var join = new JoinStep(left, rows, correlationConditions, keepsLeft: true, keepsRight: false, context);
         object?[] defaultRow = [.. defaults, .. new object?[rows.Width - defaults.Length]];
-        return join.Pairs(selectable, defaultRow).Where(on, context);
+        return join.CreateJoinNode(selectable, defaultRow).Where(on, context);
     });
 
     /// <summary>For rows that are computed from some values, and need no state.</summary>
-    public static Lateral Of(Scope scope, IReadOnlyList<Expression> arguments, Func<object?[], List<object?[]>> read, ViewContext context) =>
+    public static Lateral ForComputedRows(Scope scope, IReadOnlyList<Expression> arguments, Func<object?[], List<object?[]>> read, ViewContext context) =>
         new(arguments, (left, on, keepsLeft) =>
         {
-            var joinConditions = on.FindAll(condition => !JoinedSubquery.IsIn(condition, context));
-            var subqueryConditions = on.FindAll(condition => JoinedSubquery.IsIn(condition, context));
+            var joinConditions = on.FindAll(condition => !JoinedSubquery.OccursIn(condition, context));
+            var subqueryConditions = on.FindAll(condition => JoinedSubquery.OccursIn(condition, context));
             var values = arguments.Select(argument => context.Compile(argument, left)).ToArray();
             var joinedScope = new Scope([.. left.Scope.Columns, .. scope.Columns]);
             var conditions = joinConditions.ConvertAll(context.Functions.CreateCompiler(joinedScope).Condition);
@@ -62,12 +62,12 @@ internal sealed record Lateral(IReadOnlyList<Expression> Arguments, Func<ViewNod
             {
                 var rightRows = (List<object?[]>?)RowValue.Evaluate(computeRightRows, row) ?? [];
                 var matching = rightRows.Where(
-                    rightRow => conditions.TrueForAll(condition => RowSteps.Holds(condition, [.. row, .. rightRow])));
+                    rightRow => conditions.TrueForAll(condition => RowSteps.IsSatisfied(condition, [.. row, .. rightRow])));
                 return keepsLeft ? matching.DefaultIfEmpty(new object?[scope.Columns.Count]) : matching;
             }
 
             var usedByArguments = values.SelectMany(value => value.Uses);
-            var usedByConditions = joinConditions.SelectMany(Names.ColumnsOf).Where(left.Scope.Has).Select(left.Scope.Find);
+            var usedByConditions = joinConditions.SelectMany(Names.GetColumnReferences).Where(left.Scope.HasColumn).Select(left.Scope.Find);
             var addedColumns = scope.Columns.Select(column => (column, default(ColumnFact)));
             var rows = left.Expand(
                 "Join computed rows", [.. addedColumns], usedByArguments.Concat(usedByConditions), FindMatches);

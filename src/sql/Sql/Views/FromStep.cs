@@ -8,7 +8,7 @@ namespace Milena.Sql.Views;
 /// <summary>Plans FROM and WHERE of one SELECT, and resolves the subqueries in its expressions.</summary>
 internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, NamedView> namedQueries, ViewContext context)
 {
-    private static readonly PlannerScope NoNames = new(ImmutableDictionary<string, SharedRows>.Empty, null);
+    private static readonly PlannerScope EmptyPlannerScope = new(ImmutableDictionary<string, SharedRows>.Empty, null);
 
     /// <param name="correlation">Takes the conditions that name outer columns; null outside of a subquery.</param>
     public ViewNode Plan(Query query, Correlation? correlation)
@@ -16,8 +16,8 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
         // The ON of an inner join is equivalent to WHERE, unless a join adds rows in which its columns are null.
         var padsLeftSide = query.Joins.Any(join => join.Kind is "RIGHT" or "OUTER");
         var joinCorrelation = padsLeftSide ? null : correlation;
-        var from = Join(query.From, query.Joins, joinCorrelation);
-        return Filter(from, Conditions(Names.PartsOf(query.Where), from.Scope, correlation));
+        var from = PlanJoins(query.From, query.Joins, joinCorrelation);
+        return ApplyConditions(from, ResolveConditions(Names.SplitConjunction(query.Where), from.Scope, correlation));
     }
 
     /// <summary>Replaces subqueries, and the names of sources that stand for their rows.</summary>
@@ -26,21 +26,21 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
         if (part is SubQuery query && QueryParts.ReadsSources(query))
         {
             var correlation = new Correlation(scope, context);
-            var rows = PlanWithin(query.Query, correlation);
+            var rows = PlanSubquery(query.Query, correlation);
             var operand = query.Value is null ? null : Resolve(query.Value, scope);
-            return JoinedSubquery.Placeholder(query, operand, rows, correlation, context);
+            return JoinedSubquery.CreatePlaceholder(query, operand, rows, correlation, context);
         }
 
-        var isUnknownColumn = part is ColumnReference column && !scope.Has(column);
+        var isUnknownColumn = part is ColumnReference column && !scope.HasColumn(column);
         if (part is not SubQuery && !isUnknownColumn)
         {
             return null;
         }
 
-        var pullPlanner = new FromPlanner(context.PullQueries, NoNames, context.Functions, context.Run);
+        var pullPlanner = new FromPlanner(context.PullQueries, EmptyPlannerScope, context.Functions, context.Run);
         var resolved = pullPlanner.Resolve(part, scope, "SELECT");
         if (resolved is ColumnReference unknown && context.Functions.Dialect.Rules.HasStandardGroups
-            && context.OuterScopes.Any(outer => outer.Has(unknown)))
+            && context.OuterScopes.Any(outer => outer.HasColumn(unknown)))
         {
             // Throws, because the name is an outer column's, which HAVING must not take for an alias.
             scope.Find(unknown);
@@ -49,9 +49,9 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
         return resolved;
     });
 
-    private static Scope Both(IEnumerable<FromPart> parts) => new([.. parts.SelectMany(part => part.Scope.Columns)]);
+    private static Scope CombineScopes(IEnumerable<FromPart> parts) => new([.. parts.SelectMany(part => part.Scope.Columns)]);
 
-    private ViewNode PlanWithin(QueryExpression query, Correlation? correlation)
+    private ViewNode PlanSubquery(QueryExpression query, Correlation? correlation)
     {
         if (correlation is null)
         {
@@ -65,21 +65,21 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
     }
 
     /// <param name="correlation">Takes the conditions that name outer columns; null if they are refused.</param>
-    private List<Expression> Conditions(IEnumerable<Expression> parts, Scope scope, Correlation? correlation)
+    private List<Expression> ResolveConditions(IEnumerable<Expression> parts, Scope scope, Correlation? correlation)
     {
         var conditions = new List<Expression>();
         foreach (var part in parts.Where(part => part is not Literal { Value: true }))
         {
             var hasSubquery = part.All.Any(inner => inner is SubQuery);
-            if (!hasSubquery && correlation is not null && correlation.TryTake(part, scope))
+            if (!hasSubquery && correlation is not null && correlation.TryTakeCondition(part, scope))
             {
                 continue;
             }
 
-            conditions.Add(scope.Qualified(Resolve(part, scope)));
+            conditions.Add(scope.QualifyColumns(Resolve(part, scope)));
         }
 
-        foreach (var column in conditions.SelectMany(Names.ColumnsOf))
+        foreach (var column in conditions.SelectMany(Names.GetColumnReferences))
         {
             // Throws for a column of an outer query. No part of FROM would apply its condition.
             scope.Find(column);
@@ -89,18 +89,18 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
     }
 
     /// <summary>Conditions with subqueries are applied after all joins.</summary>
-    private ViewNode Filter(FromPart part, List<Expression> conditions) => part
-        .Plan(conditions.FindAll(condition => !JoinedSubquery.IsIn(condition, context)))
-        .Where(conditions.Where(condition => JoinedSubquery.IsIn(condition, context)), context);
+    private ViewNode ApplyConditions(FromPart part, List<Expression> conditions) => part
+        .Plan(conditions.FindAll(condition => !JoinedSubquery.OccursIn(condition, context)))
+        .Where(conditions.Where(condition => JoinedSubquery.OccursIn(condition, context)), context);
 
-    private FromPart Join(SourceReference first, IReadOnlyList<JoinClause> joins, Correlation? correlation)
+    private FromPart PlanJoins(SourceReference first, IReadOnlyList<JoinClause> joins, Correlation? correlation)
     {
         // A comma binds less tightly than JOIN, so the items before the last comma are collected separately.
         var beforeComma = new List<FromPart>();
-        var left = ItemOf(first, new Scope([]));
+        var left = PlanItem(first, new Scope([]));
         foreach (var join in joins)
         {
-            var right = ItemOf(join.Source, Both([.. beforeComma, left]));
+            var right = PlanItem(join.Source, CombineScopes([.. beforeComma, left]));
             if (join.IsComma)
             {
                 beforeComma.Add(left);
@@ -123,16 +123,16 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
     private FromPart PlanJoin(FromPart left, FromPart right, JoinClause join, Correlation? correlation)
     {
         var isInner = join.Kind is "INNER" or "CROSS";
-        List<Expression> parts = [.. Names.PartsOf(join.On), .. Within(join, left, right)];
-        var on = Conditions(parts, Both([left, right]), isInner ? correlation : null);
-        if (!isInner && on.Exists(condition => JoinedSubquery.IsIn(condition, context)))
+        List<Expression> parts = [.. Names.SplitConjunction(join.On), .. TranslateWithinClause(join, left, right)];
+        var on = ResolveConditions(parts, CombineScopes([left, right]), isInner ? correlation : null);
+        if (!isInner && on.Exists(condition => JoinedSubquery.OccursIn(condition, context)))
         {
-            throw ViewContext.Unsupported("a subquery in the ON of an outer join", "Compute it in a subquery in FROM.");
+            throw ViewContext.CreateUnsupportedError("a subquery in the ON of an outer join", "Compute it in a subquery in FROM.");
         }
 
         if (join.IsNatural || join.Using.Count > 0)
         {
-            return OuterJoins.Using(left, right, join, context);
+            return OuterJoins.PlanUsingJoin(left, right, join, context);
         }
 
         if (isInner)
@@ -144,16 +144,16 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
     }
 
     /// <summary>ksqlDB's WITHIN as a condition.</summary>
-    private static IEnumerable<Expression> Within(JoinClause join, FromPart left, FromPart right)
+    private static IEnumerable<Expression> TranslateWithinClause(JoinClause join, FromPart left, FromPart right)
     {
         static ColumnReference FindRowTime(FromPart side)
         {
             if (side.Scope.Columns.Where(column => column.Name == "ROWTIME").ToList() is not [var only])
             {
-                throw ViewContext.Unsupported("WITHIN unless each side has one ROWTIME", "Compare the times in ON.");
+                throw ViewContext.CreateUnsupportedError("WITHIN unless each side has one ROWTIME", "Compare the times in ON.");
             }
 
-            return RowSteps.NameOf(only);
+            return RowSteps.ToReference(only);
         }
 
         if (join is not { Before: { } before, After: { } after })
@@ -167,39 +167,39 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
     }
 
     /// <param name="before">The columns of the sources before it.</param>
-    private FromPart ItemOf(SourceReference reference, Scope before)
+    private FromPart PlanItem(SourceReference reference, Scope before)
     {
         if (reference.Joined is { } joined)
         {
             if (reference.Alias is null)
             {
-                return Join(joined.From, joined.Joins, null);
+                return PlanJoins(joined.From, joined.Joins, null);
             }
 
             // A join in parentheses with an alias counts as a subquery.
             var select = QueryPlanner.Everything with { From = joined.From, Joins = joined.Joins };
             var subquery = new QueryExpression([], [new QueryBranch(SetOperator.UnionAll, select, null)], [], null, null);
-            return ItemOf(reference with { Joined = null, Query = subquery }, new Scope([]));
+            return PlanItem(reference with { Joined = null, Query = subquery }, new Scope([]));
         }
 
         var name = reference is { Query: null, Values: null, IsNone: false } ? reference.Known : reference.Alias;
         name ??= context.NewColumn(SqlType.Boolean).Name;
         if (!QueryParts.ReadsSources(reference))
         {
-            return Computed(reference, name, before);
+            return PlanComputedItem(reference, name, before);
         }
 
         if (reference.Query is { } query)
         {
             var correlation = reference.IsLateral ? new Correlation(before, context) : null;
-            var rows = Named(PlanWithin(query, correlation), name, reference);
-            var lateral = correlation is { Arguments.Count: > 0 } ? Lateral.Of(rows, correlation, context) : null;
+            var rows = ApplyAliases(PlanSubquery(query, correlation), name, reference);
+            var lateral = correlation is { Arguments.Count: > 0 } ? Lateral.ForSubquery(rows, correlation, context) : null;
             return FromPart.Of(rows, context) with { Lateral = lateral };
         }
 
         if (reference.Function is not null || reference.Values is not null)
         {
-            throw ViewContext.Unsupported("a subquery in VALUES or in the arguments of a function in FROM", "Select from the subquery itself.");
+            throw ViewContext.CreateUnsupportedError("a subquery in VALUES or in the arguments of a function in FROM", "Select from the subquery itself.");
         }
 
         if (reference.Schema is null && namedQueries.TryGetValue(reference.Name, out var view))
@@ -207,17 +207,17 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
             view.Uses++;
             var node = view.Node;
             var facts = node.Facts.Select(fact => TrackRankThrough(view, fact));
-            var withFacts = node.Renamed(node.Scope.Columns, node.Selectable, [.. facts]);
-            return FromPart.Of(Named(withFacts, name, reference), context);
+            var withFacts = node.WithColumnNames(node.Scope.Columns, node.Selectable, [.. facts]);
+            return FromPart.Of(ApplyAliases(withFacts, name, reference), context);
         }
 
         if (context.Functions.Dialect.FindSystemTable(reference) is not null)
         {
-            throw ViewContext.Unsupported($"the system table {reference.Name}", "Ask such a query once.");
+            throw ViewContext.CreateUnsupportedError($"the system table {reference.Name}", "Ask such a query once.");
         }
 
-        var sourceNode = SourceStep.Of(context.Find(reference), name, context);
-        return FromPart.Of(Named(sourceNode, name, reference), context);
+        var sourceNode = SourceStep.Of(context.FindSource(reference), name, context);
+        return FromPart.Of(ApplyAliases(sourceNode, name, reference), context);
     }
 
     private static ColumnFact TrackRankThrough(NamedView view, ColumnFact fact)
@@ -230,22 +230,22 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
         return fact with { Rank = rank with { Through = [.. rank.Through, view] } };
     }
 
-    private Relation Named(Relation rows, string name, SourceReference reference)
+    private Relation ApplyAliases(Relation rows, string name, SourceReference reference)
     {
-        var aliased = rows.As(name);
-        return context.Functions.Dialect.Rules.HasStandardNames ? aliased.Named(reference.ColumnAliases) : aliased;
+        var aliased = rows.WithAlias(name);
+        return context.Functions.Dialect.Rules.HasStandardNames ? aliased.WithColumnNames(reference.ColumnAliases) : aliased;
     }
 
-    private ViewNode Named(ViewNode node, string name, SourceReference reference)
+    private ViewNode ApplyAliases(ViewNode node, string name, SourceReference reference)
     {
-        var names = Named(ViewPlanner.Describe(node), name, reference);
+        var names = ApplyAliases(ViewPlanner.ToEmptyRelation(node), name, reference);
         // A star shows the columns that have a label.
-        return node.Renamed(
+        return node.WithColumnNames(
             [.. names.Scope.Columns.Select(column => names.Selectable.Contains(column) ? column : column with { Label = null })], names.Selectable);
     }
 
     /// <summary>A part that reads no source, such as VALUES or UNNEST. It is evaluated as in a pull query.</summary>
-    private FromPart Computed(SourceReference reference, string name, Scope before)
+    private FromPart PlanComputedItem(SourceReference reference, string name, Scope before)
     {
         var outer = new OuterColumns(before, null);
         Relation rows;
@@ -258,7 +258,7 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
         {
             var select = QueryPlanner.Everything with { From = reference with { IsLateral = false } };
             var branch = new QueryBranch(SetOperator.UnionAll, select, null);
-            rows = Named(context.PullQueries.Plan(branch, NoNames with { Outer = outer }), name, reference);
+            rows = ApplyAliases(context.PullQueries.Plan(branch, EmptyPlannerScope with { Outer = outer }), name, reference);
         }
 
         var gate = new Lock();
@@ -276,12 +276,12 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
         var node = new ViewNode("Constant rows", rows.Scope.Columns)
         {
             Selectable = rows.Selectable,
-            Build = (topology, _) => topology.Constants(constants.Value),
+            Build = (topology, _) => topology.CreateConstantRelation(constants.Value),
         };
         return FromPart.Of(node, context) with
         {
             IsConstant = !outer.IsUsed,
-            Lateral = Lateral.Of(rows.Scope, outer.Arguments, outer.IsUsed ? ComputeRows : _ => constants.Value, context),
+            Lateral = Lateral.ForComputedRows(rows.Scope, outer.Arguments, outer.IsUsed ? ComputeRows : _ => constants.Value, context),
         };
     }
 }

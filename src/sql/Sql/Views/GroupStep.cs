@@ -16,34 +16,34 @@ internal sealed class GroupStep
     {
         _context = context;
         // The aggregation of pull queries names the result's columns, and rewrites expressions over them.
-        var pullAggregation = new HashAggregation(ViewPlanner.Describe(input), groups, outputs, query, context.Functions, context.Run);
+        var pullAggregation = new HashAggregation(ViewPlanner.ToEmptyRelation(input), groups, outputs, query, context.Functions, context.Run);
         Rewrite = pullAggregation.Rewrite;
-        var calls = outputs.SelectMany(expression => expression.All).Where(context.Functions.IsAggregate).DistinctBy(input.Scope.TextOf).ToList();
+        var calls = outputs.SelectMany(expression => expression.All).Where(context.Functions.IsAggregate).DistinctBy(input.Scope.GetCanonicalText).ToList();
         List<string> labels = [.. groups.Concat(calls).Select(expression => PlanText.Of(expression, input))];
-        var title = $"Aggregate {string.Join(", ", labels.Skip(groups.Count))}".TrimEnd() + PlanText.List("by", groups, input);
+        var title = $"Aggregate {string.Join(", ", labels.Skip(groups.Count))}".TrimEnd() + PlanText.FormatClause("by", groups, input);
 
-        var (rows, key) = JoinedSubquery.Join(input, calls, context).WithColumns(groups, context);
+        var (rows, key) = JoinedSubquery.JoinSubqueries(input, calls, context).WithColumns(groups, context);
         if (query.GroupingSets is { } sets)
         {
-            (rows, key) = InSets(rows, key, sets, [.. groups.Select(input.Scope.TextOf)]);
+            (rows, key) = ExpandGroupingSets(rows, key, sets, [.. groups.Select(input.Scope.GetCanonicalText)]);
         }
         else if (query.Window is { } window)
         {
-            (rows, key) = InWindows(rows, key, window);
+            (rows, key) = AssignWindows(rows, key, window);
         }
 
-        (rows, var marker) = WithEmptyGroups(rows, FindEmptySets(query, key), key);
+        (rows, var marker) = AddRowsForEmptyGroups(rows, FindEmptySets(query, key), key);
         // A projection of its own lets the aggregation store only the columns that it needs.
         rows = rows.WithColumns(Array.Empty<RowValue>(), context).Node;
 
-        var running = calls.Select((call, index) => Plan((Call)call, rows, index)).ToArray();
+        var running = calls.Select((call, index) => PlanCall((Call)call, rows, index)).ToArray();
         _aggregator = new RowAggregator(key, running, marker, context.Codec);
-        rows.Need(marker < 0 ? key : [.. key, marker]);
+        rows.MarkNeeded(marker < 0 ? key : [.. key, marker]);
         var columns = pullAggregation.Rows.Scope.Columns;
         var aggregated = Aggregate(title, rows, key, running, _aggregator, context, [.. columns.Skip(groups.Count).Take(calls.Count)]);
 
-        var groupValues = Enumerable.Range(0, groups.Count).Select(aggregated.ColumnOf);
-        var callValues = Enumerable.Range(key.Length, calls.Count).Select(aggregated.ColumnOf);
+        var groupValues = Enumerable.Range(0, groups.Count).Select(aggregated.GetColumnValue);
+        var callValues = Enumerable.Range(key.Length, calls.Count).Select(aggregated.GetColumnValue);
         _results = [.. groupValues, .. callValues, .. CreateSetAndWindowValues(aggregated, query, groups.Count)];
         var labeledColumns = columns.Select((column, index) => column with { Label = labels.ElementAtOrDefault(index) });
         Node = aggregated.Select([.. labeledColumns.Zip(_results)], null);
@@ -60,7 +60,7 @@ internal sealed class GroupStep
     {
         get
         {
-            var row = _aggregator.ResultOfNone();
+            var row = _aggregator.GetEmptyGroupResult();
             return Array.ConvertAll(_results, result => result.Compiled.Evaluate(row));
         }
     }
@@ -83,7 +83,7 @@ internal sealed class GroupStep
             state += "; a change reads its whole group";
         }
 
-        var warning = context.WindowWarning("An aggregation", input, key);
+        var warning = context.FindWindowWarning("An aggregation", input, key);
         if (keepsValues && input.Grows && closing is null)
         {
             warning ??= $"An aggregate function keeps the values of a stream, {ViewContext.Unbounded}. Group by a window too, and set grace_period.";
@@ -97,11 +97,11 @@ internal sealed class GroupStep
             Grows = Array.Exists(key, column => input.Facts[column].SlackMs is not null),
             State = state,
             Warning = warning,
-            Build = (topology, node) => topology.Group(input, key, closing).Aggregate(aggregator, new RowCodec(context.Codec, node.Width)),
+            Build = (topology, node) => topology.GroupByKey(input, key, closing).Aggregate(aggregator, new RowCodec(context.Codec, node.Width)),
         };
     }
 
-    public static AggregateSlot SlotOf(int index, ViewNode input, ViewContext context) =>
+    public static AggregateSlot CreateSlot(int index, ViewNode input, ViewContext context) =>
         new(2 * index, input.IsAppendOnly, context.Codec, context.Functions.Dialect.Compare, context.Run);
 
     /// <returns>The numbers of the grouping sets without expressions; a single null for a global aggregation.</returns>
@@ -120,7 +120,7 @@ internal sealed class GroupStep
     {
         var alwaysNull = new RowValue(new Compiled(SqlType.Bigint, _ => null), []);
         var hasSetOrWindow = query.GroupingSets is not null || query.Window is not null;
-        var start = hasSetOrWindow ? aggregated.ColumnOf(groupCount) : alwaysNull;
+        var start = hasSetOrWindow ? aggregated.GetColumnValue(groupCount) : alwaysNull;
 
         // Without a window, the size is null, and so are the end and its slack.
         var sizeMs = (long?)query.Window?.Size.TotalMilliseconds;
@@ -128,15 +128,15 @@ internal sealed class GroupStep
         return [start, new RowValue(end, start.Uses, Fact: new ColumnFact(start.Fact.SlackMs - sizeMs))];
     }
 
-    private RunningCall Plan(Call call, ViewNode input, int index)
+    private RunningCall PlanCall(Call call, ViewNode input, int index)
     {
-        input.Need(Names.ColumnsOf(call).Select(input.Scope.Find));
+        input.MarkNeeded(Names.GetColumnReferences(call).Select(input.Scope.Find));
         foreach (var argument in call.Arguments)
         {
             _context.RejectRelativeTimes(argument, input.Scope);
         }
 
-        var slot = SlotOf(index, input, _context);
+        var slot = CreateSlot(index, input, _context);
         var filter = call.Filter is null ? null : _context.Compile(call.Filter, input, isCondition: true).Compiled;
         if (call.OrderBy.Count == 0 && TryPlanIncrementalCall(call, input, slot, filter) is { } incremental)
         {
@@ -180,10 +180,10 @@ internal sealed class GroupStep
             return _context.Dialect.FindRunning(call, aggregation, slot);
         }
 
-        return OfCatalog(call, aggregation, slot);
+        return FindRunningCatalogAggregate(call, aggregation, slot);
     }
 
-    private RunningAggregate? OfCatalog(Call call, Aggregation aggregation, AggregateSlot slot)
+    private RunningAggregate? FindRunningCatalogAggregate(Call call, Aggregation aggregation, AggregateSlot slot)
     {
         var function = _context.Functions.FindAggregate(call, aggregation.Arguments);
         return call.Name switch
@@ -194,14 +194,14 @@ internal sealed class GroupStep
             // Taking a floating-point number out of a sum would leave its rounding error behind.
             "SUM" or "AVG" when function.Remove is not null && aggregation.Arguments[0].Type != SqlType.Double =>
                 new RunningFunction(function, slot.Codec),
-            "LATEST_BY_OFFSET" or "EARLIEST_BY_OFFSET" => throw ViewContext.Unsupported(
+            "LATEST_BY_OFFSET" or "EARLIEST_BY_OFFSET" => throw ViewContext.CreateUnsupportedError(
                 $"{call.Name} over rows that change, which have no offsets", "Pick a row with ROW_NUMBER() instead."),
             _ => null,
         };
     }
 
     /// <summary>Repeats each row for each set, with nulls for the expressions that the set lacks, and the set's number.</summary>
-    private (ViewNode, int[]) InSets(ViewNode input, int[] key, IReadOnlyList<IReadOnlyList<int>> sets, List<string> texts)
+    private (ViewNode, int[]) ExpandGroupingSets(ViewNode input, int[] key, IReadOnlyList<IReadOnlyList<int>> sets, List<string> texts)
     {
         var masks = sets.Select(set => texts.ConvertAll(text => set.Any(index => texts[index] == text))).ToList();
         var added = key.Select(CreateKeyColumn);
@@ -224,18 +224,18 @@ internal sealed class GroupStep
     }
 
     /// <summary>Repeats each row for each window that holds its time, with the window's start.</summary>
-    private (ViewNode, int[]) InWindows(ViewNode input, int[] key, WindowClause window)
+    private (ViewNode, int[]) AssignWindows(ViewNode input, int[] key, WindowClause window)
     {
         if (window.IsSession)
         {
-            throw ViewContext.Unsupported("a SESSION window inside a larger query", "Create a table with that window first, and read it.");
+            throw ViewContext.CreateUnsupportedError("a SESSION window inside a larger query", "Create a table with that window first, and read it.");
         }
 
-        var timeOf = ViewPlanner.Describe(input).TimeFor("WINDOW");
+        var timeOf = ViewPlanner.ToEmptyRelation(input).CreateTimeExtractor("WINDOW");
         int[] timeColumns = [.. Enumerable.Range(0, input.Width).Where(column => input.Scope.Columns[column].Name == "ROWTIME")];
         var sizeMs = (long)window.Size.TotalMilliseconds;
         var advanceMs = (long)window.Advance.TotalMilliseconds;
-        var fact = new ColumnFact(_context.Shifted(timeColumns.Min(column => input.Facts[column].SlackMs), sizeMs));
+        var fact = new ColumnFact(_context.ShiftSlack(timeColumns.Min(column => input.Facts[column].SlackMs), sizeMs));
         var rows = input.Expand(
             $"Assign {window.Kind} windows",
             [(_context.NewColumn(SqlType.Bigint), fact)],
@@ -255,7 +255,7 @@ internal sealed class GroupStep
 
     /// <summary>A group without grouping expressions has a result even without rows. A constant row, which no function sees, keeps it.</summary>
     /// <returns>The rows, and the column that is null in the constant ones; -1 if there are none.</returns>
-    private (ViewNode, int) WithEmptyGroups(ViewNode input, List<long?> sets, int[] key)
+    private (ViewNode, int) AddRowsForEmptyGroups(ViewNode input, List<long?> sets, int[] key)
     {
         if (sets.Count == 0)
         {
@@ -277,7 +277,7 @@ internal sealed class GroupStep
         var rows = new ViewNode(null, marked.Scope.Columns, marked)
         {
             OnNeed = marked.Need,
-            Build = (topology, _) => topology.Of(marked).Concat(constants),
+            Build = (topology, _) => topology.GetOrBuild(marked).Concat(constants),
         };
         return (rows, marker[0]);
     }

@@ -18,18 +18,18 @@ internal static class InnerJoins
         List<Expression> joinConditions = [.. parts.SelectMany(part => part.Inner?.On ?? []), .. on];
         List<ScopeColumn> selectable = [.. members.SelectMany(member => member.Selectable)];
         var scope = new Scope([.. members.SelectMany(member => member.Scope.Columns)]);
-        return new FromPart(scope, selectable, conditions => Plan([.. members], [.. joinConditions, .. conditions], selectable, context))
+        return new FromPart(scope, selectable, conditions => PlanJoinOrder([.. members], [.. joinConditions, .. conditions], selectable, context))
         {
             Inner = (members, joinConditions),
         };
     }
 
-    private static ViewNode Plan(List<FromPart> remaining, List<Expression> conditions, List<ScopeColumn> selectable, ViewContext context)
+    private static ViewNode PlanJoinOrder(List<FromPart> remaining, List<Expression> conditions, List<ScopeColumn> selectable, ViewContext context)
     {
-        var pendingConditions = conditions.FindAll(condition => !JoinedSubquery.IsIn(condition, context));
+        var pendingConditions = conditions.FindAll(condition => !JoinedSubquery.OccursIn(condition, context));
         var first = remaining.Find(member => member.Lateral is null) ?? remaining[0];
         remaining.Remove(first);
-        var rows = first.Plan(TakeConditions(first.Decides));
+        var rows = first.Plan(TakeConditions(first.CanEvaluate));
         while (remaining.Count > 0)
         {
             var next = ChooseNextMember(remaining, rows.Scope, pendingConditions);
@@ -40,17 +40,17 @@ internal static class InnerJoins
             }
             else
             {
-                var right = next.Plan(TakeConditions(next.Decides));
+                var right = next.Plan(TakeConditions(next.CanEvaluate));
                 var on = TakeJoinConditions(rows.Scope, next.Scope);
-                rows = new JoinStep(rows, right, on, keepsLeft: false, keepsRight: false, context).Pairs([]);
+                rows = new JoinStep(rows, right, on, keepsLeft: false, keepsRight: false, context).CreateJoinNode([]);
             }
         }
 
-        var subqueryConditions = conditions.Where(condition => JoinedSubquery.IsIn(condition, context));
-        return rows.Renamed(rows.Scope.Columns, selectable).Where(subqueryConditions, context);
+        var subqueryConditions = conditions.Where(condition => JoinedSubquery.OccursIn(condition, context));
+        return rows.WithColumnNames(rows.Scope.Columns, selectable).Where(subqueryConditions, context);
 
         List<Expression> TakeJoinConditions(Scope left, Scope right) => TakeConditions(
-            condition => Names.ColumnsOf(condition).TrueForAll(column => left.Has(column) || right.Has(column)));
+            condition => Names.GetColumnReferences(condition).TrueForAll(column => left.HasColumn(column) || right.HasColumn(column)));
 
         List<Expression> TakeConditions(Predicate<Expression> isWanted)
         {
@@ -67,9 +67,9 @@ internal static class InnerJoins
         return candidates.Find(HasJoinKey) ?? candidates[0];
 
         bool HasLateralInputs(FromPart member) =>
-            member.Lateral is null || member.Lateral.Arguments.SelectMany(Names.ColumnsOf).All(joinedScope.Has);
+            member.Lateral is null || member.Lateral.Arguments.SelectMany(Names.GetColumnReferences).All(joinedScope.HasColumn);
 
         bool HasJoinKey(FromPart member) =>
-            conditions.Exists(condition => HashJoin.SidesOf(condition, joinedScope, member.Scope) is not null);
+            conditions.Exists(condition => HashJoin.SplitEquality(condition, joinedScope, member.Scope) is not null);
     }
 }

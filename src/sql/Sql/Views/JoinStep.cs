@@ -16,7 +16,7 @@ internal sealed class JoinStep
     private readonly Side _left;
     private readonly Side _right;
     private readonly string _detail;
-    private readonly Compiled[] _conditions;
+    private readonly Compiled[] _residualConditions;
     private readonly long?[] _slacksMs;
     private readonly Closing? _closing;
 
@@ -29,7 +29,7 @@ internal sealed class JoinStep
         {
             Build = (_, _) => throw new InvalidOperationException("This step only names the columns of a condition."),
         };
-        _detail = PlanText.List("on", on, joinedColumns);
+        _detail = PlanText.FormatClause("on", on, joinedColumns);
         var joinKeys = new List<(RowValue Left, RowValue Right)>();
         var residual = new List<Expression>();
         foreach (var condition in on)
@@ -46,17 +46,17 @@ internal sealed class JoinStep
 
         _left = new Side(left.WithColumns(joinKeys.Select(pair => pair.Left), context), left.Width, keepsLeft);
         _right = new Side(right.WithColumns(joinKeys.Select(pair => pair.Right), context), right.Width, keepsRight);
-        _slacksMs = [.. joinKeys.Select(pair => RowSteps.Larger(pair.Left.Fact.SlackMs, pair.Right.Fact.SlackMs))];
-        _closing = context.ClosingOf(_slacksMs);
+        _slacksMs = [.. joinKeys.Select(pair => RowSteps.MaxIfBothKnown(pair.Left.Fact.SlackMs, pair.Right.Fact.SlackMs))];
+        _closing = context.FindClosing(_slacksMs);
         if (_closing is null && context.Options.Grace is not null)
         {
-            if (InBuckets(_left, _right, residual) is { } byLeftTime)
+            if (TryAddTimeBuckets(_left, _right, residual) is { } byLeftTime)
             {
                 _left = byLeftTime.Point;
                 _right = byLeftTime.Range;
                 _closing = byLeftTime.Closing;
             }
-            else if (InBuckets(_right, _left, residual) is { } byRightTime)
+            else if (TryAddTimeBuckets(_right, _left, residual) is { } byRightTime)
             {
                 _left = byRightTime.Range;
                 _right = byRightTime.Point;
@@ -65,12 +65,12 @@ internal sealed class JoinStep
         }
 
         var compiled = residual.ConvertAll(condition => context.Compile(condition, joinedColumns, isCondition: true));
-        _conditions = [.. compiled.Select(condition => condition.Compiled)];
-        _left.Node.Need(_left.Key);
-        _right.Node.Need(_right.Key);
+        _residualConditions = [.. compiled.Select(condition => condition.Compiled)];
+        _left.Node.MarkNeeded(_left.Key);
+        _right.Node.MarkNeeded(_right.Key);
         foreach (var column in compiled.SelectMany(condition => condition.Uses))
         {
-            Need(column);
+            RequireColumn(column);
         }
     }
 
@@ -106,7 +106,7 @@ internal sealed class JoinStep
 
     /// <summary>The matching pairs, and the unmatched rows of the outer sides.</summary>
     /// <param name="noRight">The right columns of an unmatched left row; null for nulls.</param>
-    public ViewNode Pairs(IReadOnlyList<ScopeColumn> selectable, object?[]? noRight = null)
+    public ViewNode CreateJoinNode(IReadOnlyList<ScopeColumn> selectable, object?[]? noRight = null)
     {
         var left = _left;
         var right = _right;
@@ -116,25 +116,25 @@ internal sealed class JoinStep
         return new ViewNode($"{KindName} join{_detail}", [.. left.Columns, .. right.Columns], left.Node, right.Node)
         {
             Selectable = selectable,
-            Facts = [.. FactsOf(left, isPadded: right.IsKept), .. FactsOf(right, isPadded: left.IsKept)],
-            Keys = left.IsKept && right.IsKept ? [] : KeysOfPairs(),
+            Facts = [.. GetColumnFacts(left, isPadded: right.IsKept), .. GetColumnFacts(right, isPadded: left.IsKept)],
+            Keys = left.IsKept && right.IsKept ? [] : DeriveUniqueKeys(),
             IsAppendOnly = isInnerJoin && left.Node.IsAppendOnly && right.Node.IsAppendOnly,
             State = State,
             Warning = Warning,
-            OnNeed = Need,
+            OnNeed = RequireColumn,
             Build = (topology, _) =>
             {
-                Func<object?[], object?[]>? padLeftRow = left.IsKept ? row => Pair(row, noRight) : null;
-                Func<object?[], object?[]>? padRightRow = right.IsKept ? row => Pair(noLeft, row) : null;
-                var joined = Group(topology, left).Join(Group(topology, right), Pair, Condition(), padLeftRow, padRightRow);
-                joined = WithKeyless(topology, joined, left, padLeftRow);
-                return WithKeyless(topology, joined, right, padRightRow);
+                Func<object?[], object?[]>? padLeftRow = left.IsKept ? row => ConcatRows(row, noRight) : null;
+                Func<object?[], object?[]>? padRightRow = right.IsKept ? row => ConcatRows(noLeft, row) : null;
+                var joined = GroupByJoinKey(topology, left).Join(GroupByJoinKey(topology, right), ConcatRows, CreateResidualTest(), padLeftRow, padRightRow);
+                joined = AddRowsWithNullKey(topology, joined, left, padLeftRow);
+                return AddRowsWithNullKey(topology, joined, right, padRightRow);
             },
         };
     }
 
     /// <summary>The left rows, with a last column that says whether a right row matches.</summary>
-    public ViewNode Marks(IReadOnlyList<ScopeColumn> selectable)
+    public ViewNode CreateSemiJoinNode(IReadOnlyList<ScopeColumn> selectable)
     {
         // Boxed once for all rows.
         object matched = true, unmatched = false;
@@ -142,17 +142,17 @@ internal sealed class JoinStep
         return new ViewNode($"Semi join{_detail}", [.. _left.Columns, _context.NewColumn(SqlType.Boolean)], _left.Node, _right.Node)
         {
             Selectable = selectable,
-            Facts = [.. FactsOf(_left, isPadded: false), default],
-            Keys = [.. KeysOf(_left, 0)],
+            Facts = [.. GetColumnFacts(_left, isPadded: false), default],
+            Keys = [.. GetUniqueKeys(_left, 0)],
             IsAppendOnly = false,
             Grows = _left.Node.Grows,
             State = State,
             Warning = Warning,
-            OnNeed = column => _left.Node.Need(column < _left.Width ? [column] : []),
+            OnNeed = column => _left.Node.MarkNeeded(column < _left.Width ? [column] : []),
             Build = (topology, _) =>
             {
-                var marked = Group(topology, _left).Match(Group(topology, _right), AppendMatchFlag, Condition());
-                return WithKeyless(topology, marked, _left, row => AppendMatchFlag(row, isMatched: false));
+                var marked = GroupByJoinKey(topology, _left).Match(GroupByJoinKey(topology, _right), AppendMatchFlag, CreateResidualTest());
+                return AddRowsWithNullKey(topology, marked, _left, row => AppendMatchFlag(row, isMatched: false));
             },
         };
     }
@@ -171,7 +171,7 @@ internal sealed class JoinStep
     }
 
     /// <summary>Null equals nothing, so rows with a null in their key need no state.</summary>
-    private static KRelation<object?[]> WithKeyless(
+    private static KRelation<object?[]> AddRowsWithNullKey(
         ViewTopology topology, KRelation<object?[]> joined, Side side, Func<object?[], object?[]>? padUnmatched)
     {
         if (padUnmatched is null || side.Key.Length == 0)
@@ -179,16 +179,16 @@ internal sealed class JoinStep
             return joined;
         }
 
-        var withNullKey = topology.Of(side.Node).Filter(row => !HasKey(row, side.Key));
+        var withNullKey = topology.GetOrBuild(side.Node).Filter(row => !HasKey(row, side.Key));
         return joined.Concat(withNullKey.Map(padUnmatched));
     }
 
-    private static IEnumerable<UniqueKey> KeysOf(Side side, int offset) => side.Node.Keys
+    private static IEnumerable<UniqueKey> GetUniqueKeys(Side side, int offset) => side.Node.Keys
         .Where(key => Array.TrueForAll(key.Columns, column => column < side.Width))
         .Select(key => new UniqueKey(Array.ConvertAll(key.Columns, column => column + offset), IsEnforced: false));
 
     /// <summary>The comparisons among the conditions, each as "low is at most high".</summary>
-    private static IEnumerable<(Expression Low, Expression High)> BoundsOf(Expression condition) => condition switch
+    private static IEnumerable<(Expression Low, Expression High)> GetBounds(Expression condition) => condition switch
     {
         Between range => [(range.Low, range.Value), (range.Value, range.High)],
         Binary { Operator: "<" or "<=" } test => [(test.Left, test.Right)],
@@ -198,7 +198,7 @@ internal sealed class JoinStep
 
     private (RowValue Left, RowValue Right)? FindJoinKey(Expression condition, ViewNode left, ViewNode right)
     {
-        if (HashJoin.SidesOf(condition, left.Scope, right.Scope) is not { } operands)
+        if (HashJoin.SplitEquality(condition, left.Scope, right.Scope) is not { } operands)
         {
             return null;
         }
@@ -214,12 +214,12 @@ internal sealed class JoinStep
         return (leftValue.As(leftKey), rightValue.As(rightKey));
     }
 
-    private KGroupedRelation<RowKey, object?[]> Group(ViewTopology topology, Side side) => topology.Of(side.Node)
+    private KGroupedRelation<RowKey, object?[]> GroupByJoinKey(ViewTopology topology, Side side) => topology.GetOrBuild(side.Node)
         .Filter(row => HasKey(row, side.Key))
-        .Map(row => row, topology.FormatOf(side.Node))
+        .Map(row => row, topology.CreateRowCodec(side.Node))
         .GroupBy(row => new RowKey(row, side.Key), topology.Keys, _closing?.At);
 
-    private void Need(int column)
+    private void RequireColumn(int column)
     {
         if (column < _left.Width)
         {
@@ -231,24 +231,24 @@ internal sealed class JoinStep
         }
     }
 
-    private object?[] Pair(object?[] left, object?[] right) => [.. left.AsSpan(0, _left.Width), .. right.AsSpan(0, _right.Width)];
+    private object?[] ConcatRows(object?[] left, object?[] right) => [.. left.AsSpan(0, _left.Width), .. right.AsSpan(0, _right.Width)];
 
-    private Func<object?[], object?[], bool>? Condition()
+    private Func<object?[], object?[], bool>? CreateResidualTest()
     {
-        if (_conditions.Length == 0)
+        if (_residualConditions.Length == 0)
         {
             return null;
         }
 
         return (left, right) =>
         {
-            var joined = Pair(left, right);
-            return Array.TrueForAll(_conditions, condition => RowSteps.Holds(condition, joined));
+            var joined = ConcatRows(left, right);
+            return Array.TrueForAll(_residualConditions, condition => RowSteps.IsSatisfied(condition, joined));
         };
     }
 
     /// <summary>A row changes as long as its key does, so only the key's columns still follow event time.</summary>
-    private IEnumerable<ColumnFact> FactsOf(Side side, bool isPadded)
+    private IEnumerable<ColumnFact> GetColumnFacts(Side side, bool isPadded)
     {
         return Enumerable.Range(0, side.Width).Select(column => new ColumnFact(FindSlackMs(column)));
 
@@ -272,11 +272,11 @@ internal sealed class JoinStep
     /// A side's unique key stays unique if the other side is unique by the join key. A unique key of each side together
     /// is always unique.
     /// </summary>
-    private List<UniqueKey> KeysOfPairs()
+    private List<UniqueKey> DeriveUniqueKeys()
     {
         static bool IsUniqueByJoinKey(Side side) => side.Node.Keys.Any(key => key.Columns.All(side.Key.Contains));
-        var left = KeysOf(_left, 0).ToList();
-        var right = KeysOf(_right, _left.Width).ToList();
+        var left = GetUniqueKeys(_left, 0).ToList();
+        var right = GetUniqueKeys(_right, _left.Width).ToList();
         var keys = new List<UniqueKey>();
         if (IsUniqueByJoinKey(_right) && !_right.IsKept)
         {
@@ -300,7 +300,7 @@ internal sealed class JoinStep
     /// If a time of one side must lie between two of the other, adds a bucket of time to the key, so that past buckets can close. A row of the
     /// other side goes to each bucket that its range touches.
     /// </summary>
-    private (Side Point, Side Range, Closing Closing)? InBuckets(Side point, Side range, List<Expression> conditions)
+    private (Side Point, Side Range, Closing Closing)? TryAddTimeBuckets(Side point, Side range, List<Expression> conditions)
     {
         if (FindTimeRange(point, range, conditions) is not { } timeRange || range.IsKept)
         {
@@ -326,7 +326,7 @@ internal sealed class JoinStep
         long? GetBucket(RowValue value, object?[] row)
         {
             var instant = RowValue.Evaluate(value.Compiled, row);
-            return instant is null ? null : _context.MillisecondsOf(instant) / bucketMs;
+            return instant is null ? null : _context.ToEpochMs(instant) / bucketMs;
         }
 
         IEnumerable<object?[]> GetBucketsInRange(object?[] row)
@@ -353,7 +353,7 @@ internal sealed class JoinStep
     /// <summary>Finds two bounds that put an event time of one side between two event times of the other.</summary>
     private (RowValue Time, RowValue Low, RowValue High)? FindTimeRange(Side point, Side range, List<Expression> conditions)
     {
-        var bounds = conditions.SelectMany(BoundsOf).ToList();
+        var bounds = conditions.SelectMany(GetBounds).ToList();
         foreach (var lower in bounds)
         {
             foreach (var upper in bounds)
@@ -384,8 +384,8 @@ internal sealed class JoinStep
     /// <returns>Null unless the expression uses only columns of this side, and follows event time.</returns>
     private RowValue? CompileEventTime(Side side, Expression expression)
     {
-        var columns = Names.ColumnsOf(expression);
-        if (columns.Count == 0 || !columns.TrueForAll(side.Node.Scope.Has))
+        var columns = Names.GetColumnReferences(expression);
+        if (columns.Count == 0 || !columns.TrueForAll(side.Node.Scope.HasColumn))
         {
             return null;
         }

@@ -9,12 +9,12 @@ namespace Milena.Sql.Views;
 internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlation correlation, ViewContext context)
 {
     /// <param name="value">The left operand of IN.</param>
-    public static Computed Placeholder(SubQuery query, Expression? value, ViewNode rows, Correlation correlation, ViewContext context)
+    public static Computed CreatePlaceholder(SubQuery query, Expression? value, ViewNode rows, Correlation correlation, ViewContext context)
     {
         if (query.Kind == SubQueryKind.Array)
         {
             // The parser makes an array of the subqueries of these comparisons too.
-            throw ViewContext.Unsupported(
+            throw ViewContext.CreateUnsupportedError(
                 "ARRAY(SELECT …), or a subquery behind ANY, ALL or the IN of several columns", "Use EXISTS, or select array_agg, min or max.");
         }
 
@@ -25,15 +25,15 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
         return new Computed(
             text,
             [.. correlation.Arguments, .. operand],
-            _ => new Compiled(type, _ => throw ViewContext.Unsupported("a subquery in this place", "Compute it in the select list of a subquery.")));
+            _ => new Compiled(type, _ => throw ViewContext.CreateUnsupportedError("a subquery in this place", "Compute it in the select list of a subquery.")));
     }
 
-    public static bool IsIn(Expression expression, ViewContext context) =>
+    public static bool OccursIn(Expression expression, ViewContext context) =>
         context.Subqueries.Count > 0 && expression.All.Any(part => part is Computed computed && context.Subqueries.ContainsKey(computed.Text));
 
     /// <summary>Joins the subqueries of some expressions, and replaces their placeholders.</summary>
     /// <param name="isCondition">Whether null and false mean the same for a whole expression.</param>
-    public static ViewNode Join(ViewNode input, List<Expression> expressions, ViewContext context, bool isCondition = false)
+    public static ViewNode JoinSubqueries(ViewNode input, List<Expression> expressions, ViewContext context, bool isCondition = false)
     {
         if (context.Subqueries.Count == 0)
         {
@@ -60,7 +60,7 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
             if (!joined.TryGetValue(text, out var value))
             {
                 var arguments = computed.Arguments.Select(argument => ReplacePlaceholders(argument, null)).ToList();
-                (input, value) = subquery.Join(input, arguments, ReferenceEquals(part, condition));
+                (input, value) = subquery.JoinToInput(input, arguments, ReferenceEquals(part, condition));
                 joined[text] = value;
             }
 
@@ -69,37 +69,37 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
     }
 
     /// <summary>The rows with generated column names, so that none collides with those of the outer query.</summary>
-    private ViewNode Hidden(ViewNode node, int resultCount)
+    private ViewNode HideResultNames(ViewNode node, int resultCount)
     {
         var results = node.Scope.Columns.Take(resultCount)
             .Select(column => context.NewColumn(column.Type) with { Label = column.Name });
         List<ScopeColumn> columns = [.. results, .. node.Scope.Columns.Skip(resultCount)];
-        return node.Renamed(columns, [], [.. node.Facts.Select(fact => fact with { Rank = null })]);
+        return node.WithColumnNames(columns, [], [.. node.Facts.Select(fact => fact with { Rank = null })]);
     }
 
-    private (ViewNode, Expression) Join(ViewNode input, List<Expression> arguments, bool isCondition)
+    private (ViewNode, Expression) JoinToInput(ViewNode input, List<Expression> arguments, bool isCondition)
     {
-        var on = correlation.On(arguments);
-        var inner = Hidden(rows, rows.Selectable.Count);
+        var on = correlation.GetJoinConditions(arguments);
+        var inner = HideResultNames(rows, rows.Selectable.Count);
         if (kind == SubQueryKind.Exists)
         {
             // A subquery with a default row, such as a global aggregation, always has a row.
-            return correlation.Default is null ? Exists(input, inner, on) : (input, new Literal(true));
+            return correlation.Default is null ? AddSemiJoin(input, inner, on) : (input, new Literal(true));
         }
 
         if (kind == SubQueryKind.Value || correlation.Default is not null)
         {
-            var (single, column) = Single(inner);
+            var (single, column) = ReduceToSingleRow(inner);
             var defaults = new object?[single.Width];
             defaults[column] = correlation.Default?[0];
-            var result = RowSteps.NameOf(single.Scope.Columns[column]);
-            var node = new JoinStep(input, single, on, keepsLeft: true, keepsRight: false, context).Pairs(input.Selectable, defaults);
+            var result = RowSteps.ToReference(single.Scope.Columns[column]);
+            var node = new JoinStep(input, single, on, keepsLeft: true, keepsRight: false, context).CreateJoinNode(input.Selectable, defaults);
             if (kind == SubQueryKind.Value)
             {
                 return (node, result);
             }
 
-            return (node, Contains(new Binary("=", arguments[^1], result)));
+            return (node, ToInResult(new Binary("=", arguments[^1], result)));
         }
 
         return JoinInSubquery(input, inner, on, operand: arguments[^1], isCondition);
@@ -108,26 +108,26 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
     private (ViewNode, Expression) JoinInSubquery(
         ViewNode input, ViewNode inner, List<Expression> on, Expression operand, bool isCondition)
     {
-        var item = RowSteps.NameOf(inner.Scope.Columns[0]);
+        var item = RowSteps.ToReference(inner.Scope.Columns[0]);
         // Removing duplicates keeps further copies of an item from touching the outer rows.
         var items = inner.Keys.Count > 0 ? inner : RemoveDuplicateRows(inner);
-        (input, var found) = Exists(input, items, [.. on, new Binary("=", operand, item)]);
+        (input, var found) = AddSemiJoin(input, items, [.. on, new Binary("=", operand, item)]);
         if (isCondition || !context.Functions.Dialect.Rules.HasThreeValuedLogic)
         {
             return (input, found);
         }
 
         // Without a match, the result is null if either operand of any comparison was null.
-        var nullCandidates = correlation.IsByEquality ? NullOrNot(inner) : inner;
-        (input, var isUnknown) = Exists(input, nullCandidates, [.. on, OpenComparison(operand, item)]);
+        var nullCandidates = correlation.IsByEquality ? ReduceToNullFlags(inner) : inner;
+        (input, var isUnknown) = AddSemiJoin(input, nullCandidates, [.. on, CreateUnknownTest(operand, item)]);
         return (input, new Case(null, [(found, new Literal(true)), (isUnknown, new Literal(null))], new Literal(false)));
     }
 
     private ViewNode RemoveDuplicateRows(ViewNode node) =>
-        new OrderSteps(context).First(node, [.. Enumerable.Range(0, node.Width)], "Distinct");
+        new OrderSteps(context).PlanDistinct(node, [.. Enumerable.Range(0, node.Width)], "Distinct");
 
     /// <summary>Without three-valued logic, IN gives false in place of null.</summary>
-    private Expression Contains(Expression test)
+    private Expression ToInResult(Expression test)
     {
         if (context.Functions.Dialect.Rules.HasThreeValuedLogic)
         {
@@ -137,7 +137,7 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
         return new Case(null, [(test, new Literal(true))], new Literal(false));
     }
 
-    private Binary OpenComparison(Expression value, ColumnReference item)
+    private Binary CreateUnknownTest(Expression value, ColumnReference item)
     {
         var isValueNull = new IsNull(new Call("COALESCE", [value]));
         // With a correlation by equality, the item column already holds the null flag.
@@ -147,33 +147,33 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
 
     /// <summary>At most two rows for each outer row, whose first column says whether an item is null.</summary>
     /// <remarks>They change far less often than the items.</remarks>
-    private ViewNode NullOrNot(ViewNode inner)
+    private ViewNode ReduceToNullFlags(ViewNode inner)
     {
         var isNull = new RowValue(new Compiled(SqlType.Boolean, row => row[0] is null), [0]);
-        var carried = inner.Scope.Columns.Select((column, index) => (column, inner.ColumnOf(index))).Skip(1);
+        var carried = inner.Scope.Columns.Select((column, index) => (column, inner.GetColumnValue(index))).Skip(1);
         var flags = inner.Select([(inner.Scope.Columns[0] with { Type = SqlType.Boolean }, isNull), .. carried], []);
         return RemoveDuplicateRows(flags);
     }
 
-    private (ViewNode, Expression) Exists(ViewNode input, ViewNode inner, List<Expression> on)
+    private (ViewNode, Expression) AddSemiJoin(ViewNode input, ViewNode inner, List<Expression> on)
     {
         // With one row for each key, only the first and the last inner row of a key touch the outer rows.
         if (kind == SubQueryKind.Exists && correlation.IsByEquality)
         {
-            inner = new OrderSteps(context).First(inner, [.. Enumerable.Range(rows.Selectable.Count, correlation.Carried.Count)], "Distinct");
+            inner = new OrderSteps(context).PlanDistinct(inner, [.. Enumerable.Range(rows.Selectable.Count, correlation.Carried.Count)], "Distinct");
         }
 
-        var node = new JoinStep(input, inner, on, keepsLeft: true, keepsRight: false, context).Marks(input.Selectable);
-        return (node, RowSteps.NameOf(node.Scope.Columns[^1]));
+        var node = new JoinStep(input, inner, on, keepsLeft: true, keepsRight: false, context).CreateSemiJoinNode(input.Selectable);
+        return (node, RowSteps.ToReference(node.Scope.Columns[^1]));
     }
 
     /// <returns>At most one row for each outer row, and the column of its value.</returns>
-    private (ViewNode, int) Single(ViewNode inner)
+    private (ViewNode, int) ReduceToSingleRow(ViewNode inner)
     {
         int[] key = [.. Enumerable.Range(1, inner.Width - 1)];
         if (!correlation.IsByEquality)
         {
-            throw ViewContext.Unsupported("a subquery for a value that compares with the outer row by other than =", "Write it as a join.");
+            throw ViewContext.CreateUnsupportedError("a subquery for a value that compares with the outer row by other than =", "Write it as a join.");
         }
 
         if (inner.Keys.Any(unique => unique.Columns.All(key.Contains)))
@@ -181,11 +181,11 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
             return (inner, 0);
         }
 
-        inner.Need([0, .. key]);
-        var function = new RunningSingle(GroupStep.SlotOf(0, inner, context));
-        RunningCall[] calls = [new RunningCall(function, [inner.ColumnOf(0).Compiled], Filter: null)];
+        inner.MarkNeeded([0, .. key]);
+        var function = new RunningSingle(GroupStep.CreateSlot(0, inner, context));
+        RunningCall[] calls = [new RunningCall(function, [inner.GetColumnValue(0).Compiled], Filter: null)];
         var aggregator = new RowAggregator(key, calls, marker: -1, context.Codec);
         var single = GroupStep.Aggregate("Single row", inner, key, calls, aggregator, context, [inner.Scope.Columns[0]]);
-        return (single.Renamed([.. inner.Scope.Columns.Skip(1), inner.Scope.Columns[0]], []), key.Length);
+        return (single.WithColumnNames([.. inner.Scope.Columns.Skip(1), inner.Scope.Columns[0]], []), key.Length);
     }
 }

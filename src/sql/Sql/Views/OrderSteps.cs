@@ -10,10 +10,10 @@ internal sealed class OrderSteps(ViewContext context)
 {
     /// <summary>One row of those that agree in some columns.</summary>
     /// <param name="title">Null to hide the step in EXPLAIN.</param>
-    public ViewNode First(ViewNode source, int[] key, string? title)
+    public ViewNode PlanDistinct(ViewNode source, int[] key, string? title)
     {
         var (input, _) = source.WithColumns(Array.Empty<RowValue>(), context);
-        input.Need(key);
+        input.MarkNeeded(key);
         var closing = context.ClosingOf(input, key);
         var state = input.IsAppendOnly ? "the key of each different row" : "each different row";
         if (closing is not null)
@@ -24,20 +24,20 @@ internal sealed class OrderSteps(ViewContext context)
         return new ViewNode(title, input.Scope.Columns, input)
         {
             Selectable = input.Selectable,
-            Facts = FactsOf(input, key),
+            Facts = KeepFactsOfKey(input, key),
             Keys = [new UniqueKey(key, IsEnforced: true)],
             State = state,
-            Warning = title is null ? null : context.WindowWarning("DISTINCT", input, key),
+            Warning = title is null ? null : context.FindWindowWarning("DISTINCT", input, key),
             OnNeed = input.Need,
-            Build = (topology, _) => topology.Group(input, key, closing).First(),
+            Build = (topology, _) => topology.GroupByKey(input, key, closing).First(),
         };
     }
 
     /// <summary>The first rows of each partition. A last column has their rank.</summary>
-    public ViewNode Top(ViewNode source, int[] key, IReadOnlyList<SortColumn> sorts, long limit, Ranking ranking, string detail)
+    public ViewNode PlanTopN(ViewNode source, int[] key, IReadOnlyList<SortColumn> sorts, long limit, Ranking ranking, string detail)
     {
         var (input, _) = source.WithColumns(Array.Empty<RowValue>(), context);
-        input.Need(key.Concat(sorts.Select(sort => sort.Column)));
+        input.MarkNeeded(key.Concat(sorts.Select(sort => sort.Column)));
         var closing = context.ClosingOf(input, key);
         var order = new RowOrder(sorts, context.Functions.Dialect.Compare);
         UniqueKey[] rankKeys = [];
@@ -47,7 +47,7 @@ internal sealed class OrderSteps(ViewContext context)
             rankKeys = [new UniqueKey(uniqueColumns, IsEnforced: true)];
         }
 
-        var warning = context.WindowWarning("A top-N", input, key);
+        var warning = context.FindWindowWarning("A top-N", input, key);
         if (closing is null && !input.IsAppendOnly && input.Grows)
         {
             warning ??= $"A top-N keeps all rows of a growing input because they can change, {ViewContext.Unbounded}. Partition it by a window.";
@@ -57,7 +57,7 @@ internal sealed class OrderSteps(ViewContext context)
         return new ViewNode($"Top {limit}{detail}", [.. input.Scope.Columns, context.NewColumn(SqlType.Bigint)], input)
         {
             Selectable = input.Selectable,
-            Facts = [.. FactsOf(input, key), default],
+            Facts = [.. KeepFactsOfKey(input, key), default],
             Keys = [.. rankKeys, .. input.Keys.Select(unique => unique with { IsEnforced = false })],
             IsAppendOnly = false,
             Grows = Array.Exists(key, column => input.Facts[column].SlackMs is not null),
@@ -66,7 +66,7 @@ internal sealed class OrderSteps(ViewContext context)
             OnNeed = input.MarkNeededIfPresent,
             Build = (topology, node) =>
             {
-                var partitions = topology.Group(input, key, closing);
+                var partitions = topology.GroupByKey(input, key, closing);
                 var isRankNeeded = node.IsNeeded(input.Width);
                 if (isRankNeeded)
                 {
@@ -81,19 +81,19 @@ internal sealed class OrderSteps(ViewContext context)
     /// <summary>Adds a column for each function with OVER.</summary>
     /// <param name="values">Each such call in them is replaced by its column.</param>
     /// <param name="correlated">In a subquery, the values that tell the rows of different outer rows apart.</param>
-    public ViewNode Windows(ViewNode input, List<Expression> values, IReadOnlyList<Expression> correlated)
+    public ViewNode PlanWindowFunctions(ViewNode input, List<Expression> values, IReadOnlyList<Expression> correlated)
     {
         var calls = new List<Call>();
-        Names.Extract(values, input.Scope, call => call.Over is not null, calls, "$W");
+        Names.ExtractCalls(values, input.Scope, call => call.Over is not null, calls, "$W");
         if (calls.Count == 0)
         {
             return input;
         }
 
-        var ranks = calls.ConvertAll(call => RankingOf(call) is null ? null : context.Ranks.NewColumn());
+        var ranks = calls.ConvertAll(call => FindRanking(call) is null ? null : context.Ranks.NewColumn());
 
         // Only the last step may leave rows out, because the others have to see them all.
-        var topIndex = ranks.FindIndex(rank => rank is not null && context.Ranks.LimitOf(rank) is not null);
+        var topIndex = ranks.FindIndex(rank => rank is not null && context.Ranks.FindLimit(rank) is not null);
         var resultColumns = new int[calls.Count];
         foreach (var callIndexes in GroupCallsByWindow(calls, topIndex, input.Scope))
         {
@@ -101,8 +101,8 @@ internal sealed class OrderSteps(ViewContext context)
             (input, var layout) = AddPartitionAndSortColumns(input, over, correlated);
             if (callIndexes[0] == topIndex)
             {
-                var limit = context.Ranks.LimitOf(ranks[topIndex]!)!.Value;
-                input = Top(input, layout.Key, layout.Sorts, limit, RankingOf(calls[topIndex])!.Value, layout.Detail);
+                var limit = context.Ranks.FindLimit(ranks[topIndex]!)!.Value;
+                input = PlanTopN(input, layout.Key, layout.Sorts, limit, FindRanking(calls[topIndex])!.Value, layout.Detail);
                 resultColumns[topIndex] = input.Width - 1;
                 continue;
             }
@@ -125,14 +125,14 @@ internal sealed class OrderSteps(ViewContext context)
             .GroupBy(index => index == topIndex ? "" : FormatWindow(calls[index].Over!))
             .Select(indexes => indexes.ToList());
 
-        string FormatWindow(Over over) => scope.TextOf(new Call("", []) { Over = over with { Frame = null } });
+        string FormatWindow(Over over) => scope.GetCanonicalText(new Call("", []) { Over = over with { Frame = null } });
     }
 
     private (ViewNode Node, WindowLayout Layout) AddPartitionAndSortColumns(
         ViewNode input, Over over, IReadOnlyList<Expression> correlated)
     {
         var sortValues = over.OrderBy.Select(ordering => ordering.Value);
-        var detail = PlanText.List("per", over.PartitionBy, input) + PlanText.List("by", sortValues, input);
+        var detail = PlanText.FormatClause("per", over.PartitionBy, input) + PlanText.FormatClause("by", sortValues, input);
         var (keyed, key) = input.WithColumns([.. correlated, .. over.PartitionBy], context);
         var (sortable, sortColumns) = keyed.WithColumns(sortValues, context);
         var sorts = over.OrderBy.Select(
@@ -143,12 +143,12 @@ internal sealed class OrderSteps(ViewContext context)
     /// <returns>The last step, and the column of each call's result.</returns>
     private (ViewNode Node, int[] Columns) PlanCallsOfWindow(ViewNode input, List<Call> calls, WindowLayout layout)
     {
-        var sortReferences = layout.Sorts.ConvertAll(sort => RowSteps.NameOf(input.Scope.Columns[sort.Column]));
+        var sortReferences = layout.Sorts.ConvertAll(sort => RowSteps.ToReference(input.Scope.Columns[sort.Column]));
         var orderBy = calls[0].Over!.OrderBy.Zip(sortReferences, (ordering, column) => ordering with { Value = column }).ToList();
         var callsOnColumns = new List<Call>();
         foreach (var call in calls)
         {
-            (input, var rewritten) = OnColumns(input, call);
+            (input, var rewritten) = PrecomputeArguments(input, call);
             callsOnColumns.Add(rewritten with { Over = new Over([], orderBy, call.Over!.Frame) });
         }
 
@@ -159,13 +159,13 @@ internal sealed class OrderSteps(ViewContext context)
         {
             var stepCalls = step.Calls.Select(call => callsOnColumns[call.Index]).ToList();
             var title = $"Window {string.Join(", ", stepCalls.Select(call => call.Name))}{layout.Detail}";
-            var uses = stepCalls.SelectMany(Names.ColumnsOf).Select(input.Scope.Find).ToList();
+            var uses = stepCalls.SelectMany(Names.GetColumnReferences).Select(input.Scope.Find).ToList();
             foreach (var (position, call) in step.Calls.Index())
             {
                 resultColumns[call.Index] = input.Width + position;
             }
 
-            input = Over(input, title, layout.Key, layout.Sorts, uses, step);
+            input = CreateWindowNode(input, title, layout.Key, layout.Sorts, uses, step);
         }
 
         return (input, resultColumns);
@@ -174,7 +174,7 @@ internal sealed class OrderSteps(ViewContext context)
     /// <summary>Moves the results to the end, under the names that have replaced their calls.</summary>
     private static ViewNode NameResultColumns(ViewNode node, int[] resultColumns, List<RankColumn?> ranks, int topIndex)
     {
-        var items = node.Scope.Columns.Select((column, index) => (column, node.ColumnOf(index)))
+        var items = node.Scope.Columns.Select((column, index) => (column, node.GetColumnValue(index)))
             .Where((_, index) => !resultColumns.Contains(index))
             .ToList();
         foreach (var (callIndex, column) in resultColumns.Index())
@@ -182,7 +182,7 @@ internal sealed class OrderSteps(ViewContext context)
             var canBeLimited = topIndex < 0 || topIndex == callIndex;
             var fact = new ColumnFact(Rank: canBeLimited ? ranks[callIndex] : null);
             var name = new ScopeColumn(null, $"$W{callIndex}", node.Scope.Columns[column].Type);
-            items.Add((name, node.ColumnOf(column) with { Fact = fact }));
+            items.Add((name, node.GetColumnValue(column) with { Fact = fact }));
         }
 
         return node.Select(items, node.Selectable);
@@ -194,7 +194,7 @@ internal sealed class OrderSteps(ViewContext context)
         return $"{storedRows} rows of each {partition}";
     }
 
-    private static Ranking? RankingOf(Call call) => call.Name switch
+    private static Ranking? FindRanking(Call call) => call.Name switch
     {
         "ROW_NUMBER" => Ranking.RowNumber,
         "RANK" => Ranking.Rank,
@@ -203,21 +203,21 @@ internal sealed class OrderSteps(ViewContext context)
     };
 
     /// <summary>A change may now revise any row of its partition, so only the key still follows event time.</summary>
-    private static ColumnFact[] FactsOf(ViewNode input, int[] key) =>
+    private static ColumnFact[] KeepFactsOfKey(ViewNode input, int[] key) =>
         [.. input.Facts.Select((fact, column) => new ColumnFact(key.Contains(column) ? fact.SlackMs : null))];
 
     /// <summary>Computes the arguments in an earlier step, so that a failing argument is null, as everywhere else.</summary>
-    private (ViewNode, Call) OnColumns(ViewNode input, Call call)
+    private (ViewNode, Call) PrecomputeArguments(ViewNode input, Call call)
     {
         Expression PrecomputeValue(Expression value)
         {
-            if (Names.ColumnsOf(value).Count == 0 && !JoinedSubquery.IsIn(value, context))
+            if (Names.GetColumnReferences(value).Count == 0 && !JoinedSubquery.OccursIn(value, context))
             {
                 return value;
             }
 
             (input, var columns) = input.WithColumns([value], context);
-            return RowSteps.NameOf(input.Scope.Columns[columns[0]]);
+            return RowSteps.ToReference(input.Scope.Columns[columns[0]]);
         }
 
         var arguments = call.Arguments.Select(PrecomputeValue).ToList();
@@ -225,10 +225,10 @@ internal sealed class OrderSteps(ViewContext context)
         return (input, call with { Arguments = arguments, Filter = filter });
     }
 
-    private ViewNode Over(ViewNode source, string title, int[] key, List<SortColumn> sorts, IEnumerable<int> uses, WindowStep step)
+    private ViewNode CreateWindowNode(ViewNode source, string title, int[] key, List<SortColumn> sorts, IEnumerable<int> uses, WindowStep step)
     {
         var (input, _) = source.WithColumns(Array.Empty<RowValue>(), context);
-        input.Need(key.Concat(sorts.Select(sort => sort.Column)).Concat(uses));
+        input.MarkNeeded(key.Concat(sorts.Select(sort => sort.Column)).Concat(uses));
         var closing = context.ClosingOf(input, key);
         var timeColumn = -1;
         long? slackMs = null;
@@ -239,7 +239,7 @@ internal sealed class OrderSteps(ViewContext context)
         }
 
         var trims = slackMs is not null && context.Options.Grace is not null;
-        var facts = FactsOf(input, key);
+        var facts = KeepFactsOfKey(input, key);
         if (slackMs is not null && step.Window.Following is null)
         {
             facts[timeColumn] = new ColumnFact(slackMs);
@@ -247,7 +247,7 @@ internal sealed class OrderSteps(ViewContext context)
 
         var window = step.Window with
         {
-            TimeMs = trims ? row => context.MillisecondsOf(row[timeColumn]) + slackMs!.Value : null,
+            TimeMs = trims ? row => context.ToEpochMs(row[timeColumn]) + slackMs!.Value : null,
             Values = new ListCodec(context.Codec),
         };
         var state = DescribePartitionState(trims ? "the recent" : "all", closing);
@@ -273,7 +273,7 @@ internal sealed class OrderSteps(ViewContext context)
             State = state,
             Warning = warning,
             OnNeed = input.MarkNeededIfPresent,
-            Build = (topology, _) => topology.Group(input, key, closing).Over(window, (row, value) => (object?[])[.. row, .. step.ResultsOf(value)]),
+            Build = (topology, _) => topology.GroupByKey(input, key, closing).Over(window, (row, value) => (object?[])[.. row, .. step.ResultsOf(value)]),
         };
     }
 

@@ -28,14 +28,14 @@ internal static class OuterJoins
             {
                 var rightRows = right.Plan(rightFilters);
                 var join = new JoinStep(leftRows, rightRows, on.FindAll(IsNotPushedDown), keepsLeft, keepsRight, context);
-                rows = join.Pairs(selectable);
+                rows = join.CreateJoinNode(selectable);
             }
             else
             {
                 rows = lateral.Join(leftRows, on.FindAll(IsNotPushedDown), keepsLeft);
             }
 
-            return rows.Renamed(rows.Scope.Columns, selectable).Where(where.FindAll(IsNotPushedDown), context);
+            return rows.WithColumnNames(rows.Scope.Columns, selectable).Where(where.FindAll(IsNotPushedDown), context);
         }
 
         // WHERE cannot filter a side whose missing rows become nulls, and ON cannot filter a side whose rows are all kept.
@@ -44,12 +44,12 @@ internal static class OuterJoins
             var filters = new List<Expression>();
             if (!isPadded)
             {
-                filters.AddRange(where.FindAll(side.Decides));
+                filters.AddRange(where.FindAll(side.CanEvaluate));
             }
 
             if (!isKept)
             {
-                filters.AddRange(on.FindAll(side.Decides));
+                filters.AddRange(on.FindAll(side.CanEvaluate));
             }
 
             return filters;
@@ -57,25 +57,25 @@ internal static class OuterJoins
     }
 
     /// <summary>A join with USING or NATURAL. Each pair of equal columns becomes one, which a star shows first.</summary>
-    public static FromPart Using(FromPart left, FromPart right, JoinClause clause, ViewContext context)
+    public static FromPart PlanUsingJoin(FromPart left, FromPart right, JoinClause clause, ViewContext context)
     {
         var source = context.NewColumn(SqlType.Boolean).Name;
         var names = clause.IsNatural ? GetColumnNames(left).Intersect(GetColumnNames(right)) : clause.Using;
         var pairs = names.Select(name => (Left: FindColumn(left, name), Right: FindColumn(right, name))).ToList();
         var merged = pairs.ConvertAll(
             pair => new ScopeColumn(source, pair.Left.Name, GetCommonType(pair.Left, pair.Right, context)));
-        var on = pairs.ConvertAll<Expression>(pair => new Binary("=", RowSteps.NameOf(pair.Left), RowSteps.NameOf(pair.Right)));
+        var on = pairs.ConvertAll<Expression>(pair => new Binary("=", RowSteps.ToReference(pair.Left), RowSteps.ToReference(pair.Right)));
         var join = Of(left, right, clause.Kind, on, context);
         List<ScopeColumn> selectable = [.. merged, .. join.Selectable.Where(column => !IsPaired(column))];
         return new FromPart(new Scope([.. join.Scope.Columns.Select(RequireQualifier), .. merged]), selectable, PlanJoin);
 
         ViewNode PlanJoin(List<Expression> conditions)
         {
-            var rows = join.Plan(conditions.FindAll(join.Decides));
+            var rows = join.Plan(conditions.FindAll(join.CanEvaluate));
             var mergedValues = pairs.Select(pair => MergeValues(pair.Left, pair.Right, rows, clause.Kind, context));
-            var originals = rows.Scope.Columns.Select((column, index) => (RequireQualifier(column), rows.ColumnOf(index)));
+            var originals = rows.Scope.Columns.Select((column, index) => (RequireQualifier(column), rows.GetColumnValue(index)));
             return rows.Select([.. merged.Zip(mergedValues), .. originals], selectable)
-                .Where(conditions.Where(condition => !join.Decides(condition)), context);
+                .Where(conditions.Where(condition => !join.CanEvaluate(condition)), context);
         }
 
         bool IsPaired(ScopeColumn column) => pairs.Exists(pair => pair.Left == column || pair.Right == column);
@@ -96,8 +96,8 @@ internal static class OuterJoins
 
     private static RowValue MergeValues(ScopeColumn left, ScopeColumn right, ViewNode rows, string kind, ViewContext context)
     {
-        var leftValue = context.Compile(RowSteps.NameOf(left), rows);
-        var rightValue = context.Compile(RowSteps.NameOf(right), rows);
+        var leftValue = context.Compile(RowSteps.ToReference(left), rows);
+        var rightValue = context.Compile(RowSteps.ToReference(right), rows);
         var (type, casts) = UnifyTypes(leftValue.Compiled, rightValue.Compiled, context);
         switch (kind)
         {

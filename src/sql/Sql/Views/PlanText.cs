@@ -19,18 +19,18 @@ internal static class PlanText
             Computed { Text: ['$', ..] } => new ColumnReference(null, "subquery"),
             _ => null,
         }));
-        return text.Length > MaxExpressionLength ? $"{CodePoints.Part(text, 0, MaxExpressionLength)}…" : text;
+        return text.Length > MaxExpressionLength ? $"{CodePoints.Substring(text, 0, MaxExpressionLength)}…" : text;
     }
 
     /// <returns>Such as " by a, b"; empty for no expressions.</returns>
-    public static string List(string word, IEnumerable<Expression> expressions, ViewNode node)
+    public static string FormatClause(string word, IEnumerable<Expression> expressions, ViewNode node)
     {
         var texts = expressions.Select(expression => Of(expression, node)).ToList();
         return texts.Count > 0 ? $" {word} {string.Join(", ", texts)}" : "";
     }
 
     /// <summary>A line for each step, indented below the step that reads it.</summary>
-    public static List<string> Lines(ViewNode root)
+    public static List<string> FormatTree(ViewNode root)
     {
         var lines = new List<string>();
         var seen = new HashSet<ViewNode>();
@@ -60,7 +60,7 @@ internal static class PlanText
         }
     }
 
-    public static List<string> Warnings(ViewNode root)
+    public static List<string> CollectWarnings(ViewNode root)
     {
         var warnings = new List<string>();
         var seen = new HashSet<ViewNode> { root };

@@ -13,7 +13,7 @@ internal static class QueryParts
         {
             StatementBudget.Step();
             yield return part;
-            foreach (var inner in PartsOf(part).OfType<object>())
+            foreach (var inner in GetChildren(part).OfType<object>())
             {
                 pending.Push(inner);
             }
@@ -24,7 +24,7 @@ internal static class QueryParts
     public static bool ReadsSources(object root) =>
         Of(root).Any(part => part is SourceReference { Query: null, Function: null, Values: null, Joined: null, IsNone: false });
 
-    private static IEnumerable<object?> PartsOf(object part) => part switch
+    private static IEnumerable<object?> GetChildren(object part) => part switch
     {
         QueryExpression query =>
         [

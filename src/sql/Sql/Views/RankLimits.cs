@@ -19,53 +19,53 @@ internal sealed class NamedView(Func<ViewNode> plan)
 /// <remarks>A query is planned twice: the first pass collects the conditions, and the second plans these rankings as top-N steps.</remarks>
 internal sealed class RankLimits
 {
-    private readonly List<(RankColumn Column, long Limit)> _found = [];
+    private readonly List<(RankColumn Column, long Limit)> _candidateLimits = [];
     private Dictionary<int, long> _limits = [];
-    private int _rankings;
+    private int _rankingCount;
 
-    public RankColumn NewColumn() => new(_rankings++, []);
+    public RankColumn NewColumn() => new(_rankingCount++, []);
 
-    public long? LimitOf(RankColumn column) => _limits.TryGetValue(column.Number, out var limit) ? limit : null;
+    public long? FindLimit(RankColumn column) => _limits.TryGetValue(column.Number, out var limit) ? limit : null;
 
     /// <summary>Notes a condition that limits a ranking.</summary>
     /// <returns>Whether the ranking's limit makes the condition true for all rows.</returns>
-    public bool Absorb(Expression condition, ViewNode node)
+    public bool TryAbsorbCondition(Expression condition, ViewNode node)
     {
-        if (RangeOf(condition) is not { } range || node.Facts[node.Scope.Find(range.Column)].Rank is not { } column)
+        if (FindRankRange(condition) is not { } range || node.Facts[node.Scope.Find(range.Column)].Rank is not { } column)
         {
             return false;
         }
 
-        _found.Add((column, Math.Max(0, range.High)));
-        return range.Low <= 1 && LimitOf(column) is { } limit && limit <= range.High;
+        _candidateLimits.Add((column, Math.Max(0, range.High)));
+        return range.Low <= 1 && FindLimit(column) is { } limit && limit <= range.High;
     }
 
     /// <summary>Ends the first pass. A named query with several readers keeps all its rows.</summary>
     /// <returns>Whether there are limits.</returns>
-    public bool Settle()
+    public bool CompleteFirstPass()
     {
-        var withSingleReader = _found.Where(candidate => candidate.Column.Through.All(view => view.Uses == 1));
+        var withSingleReader = _candidateLimits.Where(candidate => candidate.Column.Through.All(view => view.Uses == 1));
         _limits = withSingleReader.GroupBy(candidate => candidate.Column.Number)
             .ToDictionary(ranking => ranking.Key, ranking => ranking.Min(candidate => candidate.Limit));
-        _rankings = 0;
+        _rankingCount = 0;
         return _limits.Count > 0;
     }
 
     /// <returns>The inclusive bounds. Low is the largest long if the condition has to be evaluated despite the limit.</returns>
-    private static (ColumnReference Column, long Low, long High)? RangeOf(Expression condition) => condition switch
+    private static (ColumnReference Column, long Low, long High)? FindRankRange(Expression condition) => condition switch
     {
-        Binary { Operator: "<=", Left: ColumnReference column } test when NumberOf(test.Right) is { } high => (column, 1, high),
-        Binary { Operator: "<", Left: ColumnReference column } test when NumberOf(test.Right) is { } above => (column, 1, above - 1),
-        Binary { Operator: "=", Left: ColumnReference column } test when NumberOf(test.Right) is { } only => (column, only, only),
+        Binary { Operator: "<=", Left: ColumnReference column } test when AsInteger(test.Right) is { } high => (column, 1, high),
+        Binary { Operator: "<", Left: ColumnReference column } test when AsInteger(test.Right) is { } above => (column, 1, above - 1),
+        Binary { Operator: "=", Left: ColumnReference column } test when AsInteger(test.Right) is { } only => (column, only, only),
         Binary { Operator: ">=" or ">" or "=", Left: Literal, Right: ColumnReference } test =>
-            RangeOf(new Binary(test.Operator.Replace('>', '<'), test.Right, test.Left)),
-        Between { Value: ColumnReference column } test when NumberOf(test.High) is { } high => (column, NumberOf(test.Low) ?? long.MaxValue, high),
-        In { Value: ColumnReference column } test when test.Values.All(value => NumberOf(value) is not null) =>
-            (column, long.MaxValue, test.Values.Max(NumberOf)!.Value),
+            FindRankRange(new Binary(test.Operator.Replace('>', '<'), test.Right, test.Left)),
+        Between { Value: ColumnReference column } test when AsInteger(test.High) is { } high => (column, AsInteger(test.Low) ?? long.MaxValue, high),
+        In { Value: ColumnReference column } test when test.Values.All(value => AsInteger(value) is not null) =>
+            (column, long.MaxValue, test.Values.Max(AsInteger)!.Value),
         _ => null,
     };
 
-    private static long? NumberOf(Expression value) => value switch
+    private static long? AsInteger(Expression value) => value switch
     {
         Literal { Value: int number } => number,
         Literal { Value: long number } => number,

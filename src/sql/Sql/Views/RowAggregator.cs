@@ -56,9 +56,9 @@ internal sealed class RowAggregator(int[] key, RunningCall[] calls, int marker, 
             {
                 row[key.Length + i] = calls[i].Function.Result(state.Cells[i], values);
             }
-            catch (SqlException e) when (RowValue.IsOfData(e))
+            catch (SqlException e) when (RowValue.IsDataError(e))
             {
-                RowProblems.Failed(e, row, null);
+                RowProblems.ReportFailure(e, row, null);
             }
         }
 
@@ -66,7 +66,7 @@ internal sealed class RowAggregator(int[] key, RunningCall[] calls, int marker, 
     }
 
     /// <summary>The row of a group without rows. Its key is null.</summary>
-    public object?[] ResultOfNone() => Result(new GroupCells(new object?[key.Length], new AggregateCell[calls.Length]), null);
+    public object?[] GetEmptyGroupResult() => Result(new GroupCells(new object?[key.Length], new AggregateCell[calls.Length]), null);
 
     public void Write(GroupCells value, IBufferWriter<byte> destination)
     {

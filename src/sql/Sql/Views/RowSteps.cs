@@ -6,9 +6,9 @@ namespace Milena.Sql.Views;
 /// <summary>The steps that look at each row by itself.</summary>
 internal static class RowSteps
 {
-    public static ColumnReference NameOf(ScopeColumn column) => new(column.Source, column.Name);
+    public static ColumnReference ToReference(ScopeColumn column) => new(column.Source, column.Name);
 
-    public static RowValue ColumnOf(this ViewNode node, int index) =>
+    public static RowValue GetColumnValue(this ViewNode node, int index) =>
         new(new Compiled(node.Scope.Columns[index].Type, row => row[index]), [index], index, node.Facts[index]);
 
     /// <param name="selectable">Null for all columns.</param>
@@ -28,13 +28,13 @@ internal static class RowSteps
             Facts = Array.ConvertAll(values, value => value.Fact),
             Keys = [.. preservedKeys],
             Untyped = untypedValues.ToDictionary(value => value.Index, value => value.Item.Compiled),
-            OnNeed = column => input.Need(values[column].Uses),
+            OnNeed = column => input.MarkNeeded(values[column].Uses),
             Build = (topology, node) =>
             {
                 var needed = node.NeededColumns;
                 var isIdentity = node.Width == input.Width && Array.TrueForAll(needed, column => values[column].Column == column);
-                var rows = topology.Of(input);
-                return isIdentity ? rows : rows.Map(row => Compute(values, needed, row));
+                var rows = topology.GetOrBuild(input);
+                return isIdentity ? rows : rows.Map(row => ProjectRow(values, needed, row));
             },
         };
     }
@@ -42,7 +42,7 @@ internal static class RowSteps
     /// <summary>Returns the column of each value. Values that are not columns yet are appended as new columns.</summary>
     public static (ViewNode Node, int[] Columns) WithColumns(this ViewNode input, IEnumerable<RowValue> values, ViewContext context)
     {
-        var items = input.Scope.Columns.Select((column, index) => (column, input.ColumnOf(index))).ToList();
+        var items = input.Scope.Columns.Select((column, index) => (column, input.GetColumnValue(index))).ToList();
         var columns = new List<int>();
         foreach (var value in values)
         {
@@ -65,19 +65,19 @@ internal static class RowSteps
     public static (ViewNode Node, int[] Columns) WithColumns(this ViewNode input, IEnumerable<Expression> expressions, ViewContext context)
     {
         var rewritten = expressions.ToList();
-        var joined = JoinedSubquery.Join(input, rewritten, context);
+        var joined = JoinedSubquery.JoinSubqueries(input, rewritten, context);
         return joined.WithColumns(rewritten.ConvertAll(expression => context.Compile(expression, joined)), context);
     }
 
     public static ViewNode Where(this ViewNode input, IEnumerable<Expression> conditions, ViewContext context)
     {
         // Conditions without subqueries come first, so that fewer rows are stored for the others.
-        foreach (var condition in conditions.OrderBy(condition => JoinedSubquery.IsIn(condition, context)))
+        foreach (var condition in conditions.OrderBy(condition => JoinedSubquery.OccursIn(condition, context)))
         {
-            if (!context.Ranks.Absorb(condition, input))
+            if (!context.Ranks.TryAbsorbCondition(condition, input))
             {
                 List<Expression> joined = [condition];
-                input = JoinedSubquery.Join(input, joined, context, isCondition: true);
+                input = JoinedSubquery.JoinSubqueries(input, joined, context, isCondition: true);
                 input = input.Where(context.Compile(joined[0], input, isCondition: true), $"Filter {PlanText.Of(condition, input)}");
             }
         }
@@ -88,14 +88,14 @@ internal static class RowSteps
     /// <param name="title">Null to hide the step in EXPLAIN.</param>
     public static ViewNode Where(this ViewNode input, RowValue condition, string? title)
     {
-        input.Need(condition.Uses);
+        input.MarkNeeded(condition.Uses);
         return new ViewNode(title, input.Scope.Columns, input)
         {
             Selectable = input.Selectable,
             Facts = input.Facts,
             Keys = input.Keys,
             OnNeed = input.Need,
-            Build = (topology, _) => topology.Of(input).Filter(row => Holds(condition.Compiled, row)),
+            Build = (topology, _) => topology.GetOrBuild(input).Filter(row => IsSatisfied(condition.Compiled, row)),
         };
     }
 
@@ -105,33 +105,33 @@ internal static class RowSteps
         this ViewNode input, string title, IReadOnlyList<(ScopeColumn Column, ColumnFact Fact)> added, IEnumerable<int> uses,
         Func<object?[], IEnumerable<object?[]>> expand)
     {
-        input.Need(uses);
+        input.MarkNeeded(uses);
         return new ViewNode(title, [.. input.Scope.Columns, .. added.Select(column => column.Column)], input)
         {
             Selectable = input.Selectable,
             Facts = [.. input.Facts, .. added.Select(column => column.Fact)],
             OnNeed = input.MarkNeededIfPresent,
-            Build = (topology, _) => topology.Of(input).FlatMap(row => expand(row).Select(more => (object?[])[.. row, .. more])),
+            Build = (topology, _) => topology.GetOrBuild(input).FlatMap(row => expand(row).Select(more => (object?[])[.. row, .. more])),
         };
     }
 
     /// <summary>The rows of two steps whose columns have the same types, with the names of the first.</summary>
     public static ViewNode Concat(this ViewNode first, ViewNode next) => new("Union all", first.Scope.Columns, first, next)
     {
-        Facts = [.. first.Facts.Zip(next.Facts, (left, right) => new ColumnFact(Larger(left.SlackMs, right.SlackMs)))],
+        Facts = [.. first.Facts.Zip(next.Facts, (left, right) => new ColumnFact(MaxIfBothKnown(left.SlackMs, right.SlackMs)))],
         OnNeed = column =>
         {
             first.Need(column);
             next.Need(column);
         },
-        Build = (topology, _) => topology.Of(first).Concat(topology.Of(next)),
+        Build = (topology, _) => topology.GetOrBuild(first).Concat(topology.GetOrBuild(next)),
     };
 
     /// <returns>Null unless both are known.</returns>
-    public static long? Larger(long? left, long? right) => left is null || right is null ? null : Math.Max(left.Value, right.Value);
+    public static long? MaxIfBothKnown(long? left, long? right) => left is null || right is null ? null : Math.Max(left.Value, right.Value);
 
     /// <summary>Evaluates a condition. A row that is left out because a part has failed is reported.</summary>
-    public static bool Holds(Compiled condition, object?[] row)
+    public static bool IsSatisfied(Compiled condition, object?[] row)
     {
         if (RowValue.Evaluate(condition, row) is true)
         {
@@ -142,7 +142,7 @@ internal static class RowSteps
         return false;
     }
 
-    private static object?[] Compute(RowValue[] values, int[] needed, object?[] row)
+    private static object?[] ProjectRow(RowValue[] values, int[] needed, object?[] row)
     {
         var results = new object?[values.Length];
         foreach (var column in needed)

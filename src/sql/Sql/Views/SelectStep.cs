@@ -18,27 +18,27 @@ internal sealed record Ending(IReadOnlyList<Ordering> OrderBy, int? Limit, int? 
 /// <param name="correlation">Null outside of a subquery.</param>
 internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewContext context)
 {
-    private readonly OrderSteps _orders = new(context);
+    private readonly OrderSteps _orderSteps = new(context);
 
     /// <returns>The results, and behind them the hidden columns of the correlation.</returns>
     public ViewNode Plan(ViewNode input, Query query, Ending ending)
     {
         var scope = input.Scope;
-        var results = new Results(query, ViewPlanner.Describe(input), expression => from.Resolve(expression, scope), context.Functions);
-        var sorts = ending.OrderBy.Select(results.Sort).ToList();
-        var distinctOn = query.DistinctOn.Select(value => results.Sort(new Ordering(value, IsDescending: false, NullsFirst: false)).Column).ToList();
+        var results = new Results(query, ViewPlanner.ToEmptyRelation(input), expression => from.Resolve(expression, scope), context.Functions);
+        var sorts = ending.OrderBy.Select(results.ResolveOrdering).ToList();
+        var distinctOn = query.DistinctOn.Select(value => results.ResolveOrdering(new Ordering(value, IsDescending: false, NullsFirst: false)).Column).ToList();
         var carried = correlation?.Carried ?? [];
         if (correlation is { IsByEquality: false } && GroupsRanksOrLimits(query, results, ending))
         {
-            throw ViewContext.Unsupported(
+            throw ViewContext.CreateUnsupportedError(
                 "a subquery that compares with the outer row by other than =, and groups, ranks or limits its rows", "Write it as a join.");
         }
 
         List<Expression> values = [.. results.Items.Select(item => item.Value), .. results.Extra, .. carried.Select(value => value.Value)];
-        var rows = results.IsGrouped ? Group(input, query, results, values, ending) : input;
-        rows = _orders.Windows(rows, values, values[^carried.Count..]);
-        rows = Sets(rows, values);
-        rows = JoinedSubquery.Join(rows, values, context);
+        var rows = results.IsGrouped ? PlanGrouping(input, query, results, values, ending) : input;
+        rows = _orderSteps.PlanWindowFunctions(rows, values, values[^carried.Count..]);
+        rows = ExpandSetFunctions(rows, values);
+        rows = JoinedSubquery.JoinSubqueries(rows, values, context);
 
         var resultCount = results.Items.Count;
         var computed = rows;
@@ -52,19 +52,19 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         int[] outputColumns = [.. Enumerable.Range(0, resultCount), .. correlationKey];
         if (query.IsDistinct)
         {
-            rows = _orders.First(rows, outputColumns, "Distinct");
+            rows = _orderSteps.PlanDistinct(rows, outputColumns, "Distinct");
         }
 
         if (distinctOn.Count > 0)
         {
-            var detail = PlanText.List("per", query.DistinctOn, input);
-            rows = _orders.Top(rows, [.. correlationKey, .. distinctOn], sorts, limit: 1, Ranking.RowNumber, detail);
+            var detail = PlanText.FormatClause("per", query.DistinctOn, input);
+            rows = _orderSteps.PlanTopN(rows, [.. correlationKey, .. distinctOn], sorts, limit: 1, Ranking.RowNumber, detail);
         }
 
         if (ending.PicksRows)
         {
-            var detail = PlanText.List("by", ending.OrderBy.Select(ordering => ordering.Value), input);
-            rows = Limit(rows, correlationKey, sorts, ending, detail);
+            var detail = PlanText.FormatClause("by", ending.OrderBy.Select(ordering => ordering.Value), input);
+            rows = PlanLimit(rows, correlationKey, sorts, ending, detail);
         }
 
         if (rows.Width == outputColumns.Length)
@@ -73,7 +73,7 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         }
 
         // Drop the columns that were added for sorting and ranking.
-        return rows.Select([.. visible.Concat(hidden).Zip(outputColumns.Select(rows.ColumnOf))], visible);
+        return rows.Select([.. visible.Concat(hidden).Zip(outputColumns.Select(rows.GetColumnValue))], visible);
     }
 
     private static bool GroupsRanksOrLimits(Query query, Results results, Ending ending)
@@ -88,7 +88,7 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
     }
 
     /// <param name="values">Are rewritten to expressions over the groups.</param>
-    private ViewNode Group(ViewNode input, Query query, Results results, List<Expression> values, Ending ending)
+    private ViewNode PlanGrouping(ViewNode input, Query query, Results results, List<Expression> values, Ending ending)
     {
         var carried = correlation?.Carried.ConvertAll(value => value.Value) ?? [];
         var isCorrelated = correlation is { Arguments.Count: > 0 };
@@ -98,11 +98,11 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         var mayLoseGlobalRow = isGlobal && mayHaveNoRow;
         if (hasCorrelatedSets || mayLoseGlobalRow)
         {
-            throw ViewContext.Unsupported("grouping sets, or HAVING without GROUP BY, in a subquery that names the outer row", "Write it as a join.");
+            throw ViewContext.CreateUnsupportedError("grouping sets, or HAVING without GROUP BY, in a subquery that names the outer row", "Write it as a join.");
         }
 
         var allowsDeterminedColumns = context.Functions.Dialect.Rules.HasStandardGroups && query.GroupingSets is null;
-        var determined = allowsDeterminedColumns ? results.DeterminedByKeys() : [];
+        var determined = allowsDeterminedColumns ? results.FindColumnsDeterminedByKeys() : [];
         var step = new GroupStep(input, [.. results.Groups, .. determined, .. carried], [.. results.All], query, context);
         for (var i = 0; i < values.Count; i++)
         {
@@ -121,11 +121,11 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
             return step.Node;
         }
 
-        return step.Node.Where(Names.PartsOf(step.Rewrite(having)), context);
+        return step.Node.Where(Names.SplitConjunction(step.Rewrite(having)), context);
     }
 
     /// <summary>Adds a column for each function that returns rows. A row is repeated for the longest of its sets.</summary>
-    private ViewNode Sets(ViewNode input, List<Expression> values)
+    private ViewNode ExpandSetFunctions(ViewNode input, List<Expression> values)
     {
         var functions = context.Functions;
         if (!functions.Dialect.Rules.HasOwnFunctions)
@@ -134,14 +134,14 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         }
 
         var calls = new List<Call>();
-        Names.Extract(values, input.Scope, context.Dialect.IsSet, calls, "$T");
+        Names.ExtractCalls(values, input.Scope, context.Dialect.IsSet, calls, "$T");
         if (calls.Count == 0)
         {
             return input;
         }
 
         List<Expression> joined = [.. calls];
-        input = JoinedSubquery.Join(input, joined, context);
+        input = JoinedSubquery.JoinSubqueries(input, joined, context);
         calls = [.. joined.Cast<Call>()];
         var sets = calls.ConvertAll(call => context.Dialect.CompileSet(call, input.Scope, functions));
         var lists = sets.ConvertAll(set => set with { Evaluate = row => ((IEnumerable<object?>?)set.Evaluate(row))?.ToList() });
@@ -149,8 +149,8 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         return input.Expand(
             $"Expand {string.Join(", ", calls.Select(call => call.Name))}",
             [.. columns],
-            calls.SelectMany(Names.ColumnsOf).Select(input.Scope.Find),
-            row => SideBySide(lists.ConvertAll(list => (List<object?>?)RowValue.Evaluate(list, row) ?? [])));
+            calls.SelectMany(Names.GetColumnReferences).Select(input.Scope.Find),
+            row => ZipWithNulls(lists.ConvertAll(list => (List<object?>?)RowValue.Evaluate(list, row) ?? [])));
 
         ColumnFact GetFact(Call call)
         {
@@ -160,7 +160,7 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
             }
 
             var slackMs = context.Compile(shift.Time, input).Fact.SlackMs;
-            return new ColumnFact(context.Shifted(slackMs, shift.EarlierMs));
+            return new ColumnFact(context.ShiftSlack(slackMs, shift.EarlierMs));
         }
     }
 
@@ -168,14 +168,14 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
     private ViewNode ExpandTableFunctions(ViewNode input, List<Expression> values)
     {
         List<ResultItem> ToResultItems() => values.ConvertAll(value => new ResultItem("", value));
-        if (!TableCalls.IsIn(ToResultItems(), context.Functions))
+        if (!TableCalls.HasTableCall(ToResultItems(), context.Functions))
         {
             return input;
         }
 
-        input = JoinedSubquery.Join(input, values, context);
+        input = JoinedSubquery.JoinSubqueries(input, values, context);
         var table = new TableCalls(ToResultItems(), input.Scope, context.Functions);
-        var uses = values.SelectMany(Names.ColumnsOf).Select(input.Scope.Find).ToList();
+        var uses = values.SelectMany(Names.GetColumnReferences).Select(input.Scope.Find).ToList();
         values.Clear();
         values.AddRange(table.Items.Select(item => item.Value));
         return input.Expand(
@@ -185,16 +185,16 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
             row => table.Expand(row, RowProblems.Report).Select(expanded => expanded[input.Width..]));
     }
 
-    private static IEnumerable<object?[]> SideBySide(List<List<object?>> sets)
+    private static IEnumerable<object?[]> ZipWithNulls(List<List<object?>> sets)
     {
         var rowCount = sets.Max(set => set.Count);
         return Enumerable.Range(0, rowCount).Select(index => sets.Select(set => set.ElementAtOrDefault(index)).ToArray());
     }
 
-    private ViewNode Limit(ViewNode input, int[] key, List<SortColumn> sorts, Ending ending, string detail)
+    private ViewNode PlanLimit(ViewNode input, int[] key, List<SortColumn> sorts, Ending ending, string detail)
     {
         var offset = ending.Offset ?? 0;
-        var top = _orders.Top(input, key, sorts, (long)(ending.Limit ?? int.MaxValue) + offset, Ranking.RowNumber, detail);
+        var top = _orderSteps.PlanTopN(input, key, sorts, (long)(ending.Limit ?? int.MaxValue) + offset, Ranking.RowNumber, detail);
         var isPastOffset = new RowValue(new Compiled(SqlType.Boolean, row => (long)row[input.Width]! > offset), [input.Width]);
         return offset == 0 ? top : top.Where(isPastOffset, $"Skip {offset}");
     }

@@ -15,7 +15,7 @@ internal static class SourceStep
     {
         if (source.Decoder is not null)
         {
-            throw ViewContext.Unsupported($"the topic {source.Topic}, whose columns are only guessed", "Create a stream on it, and read that.");
+            throw ViewContext.CreateUnsupportedError($"the topic {source.Topic}, whose columns are only guessed", "Create a stream on it, and read that.");
         }
 
         var rows = new SourceRows(source, name, isFilledHere: true, context.Functions, context.Run).Rows;
@@ -50,7 +50,7 @@ internal static class SourceStep
     }
 
     /// <summary>A row has the key's columns and its window's bounds before those of the value.</summary>
-    public static int FirstValueOf(Source source) => source.Keys.Count + (source.Window is null ? 0 : 2);
+    public static int GetFirstValueIndex(Source source) => source.Keys.Count + (source.Window is null ? 0 : 2);
 
     private static UniqueKey[] GetUniqueKeys(Source source)
     {
@@ -62,14 +62,14 @@ internal static class SourceStep
         // In other formats, different bytes can be the same key, such as JSON with different whitespace. A later step
         // then picks one of the rows.
         var isEnforced = source.KeyFormat == "KAFKA";
-        return [new UniqueKey([.. Enumerable.Range(0, FirstValueOf(source))], isEnforced)];
+        return [new UniqueKey([.. Enumerable.Range(0, GetFirstValueIndex(source))], isEnforced)];
     }
 
     private static KRelation<object?[]> BuildRelation(ViewTopology topology, ViewNode node, Source source, ViewContext context)
     {
-        var format = topology.FormatOf(node);
+        var format = topology.CreateRowCodec(node);
         var partitions = context.Options.Partitions(source.Topic);
-        var (records, index) = topology.Read(source);
+        var (records, index) = topology.ReadSource(source);
         var decoded = records.ProcessValues(() => new RowReader(source, index, node, context.FailsOnUnreadable));
         if (source.IsTable)
         {
@@ -97,18 +97,18 @@ internal static class SourceStep
     private sealed class RowReader(Source source, int index, ViewNode node, bool failsOnUnreadable)
         : Processor<byte[], DecodedValue[], byte[], object?[]>
     {
-        private readonly RowFormat _keys = source.CreateKeyFormat();
-        private readonly RowTime? _time = RowTime.Of(source);
-        private readonly int _firstValue = FirstValueOf(source);
-        private readonly int _rowTime = node.Selectable.Count;
+        private readonly RowFormat _keyFormat = source.CreateKeyFormat();
+        private readonly RowTime? _timeColumn = RowTime.Of(source);
+        private readonly int _firstValueIndex = GetFirstValueIndex(source);
+        private readonly int _rowTimeIndex = node.Selectable.Count;
 
         public override void Process(Record<byte[], DecodedValue[]> record)
         {
-            var row = record.HasValue ? TryRead(record) : null;
+            var row = record.HasValue ? TryReadRow(record) : null;
             Context.Forward(record.WithValue(row));
         }
 
-        private object?[]? TryRead(in Record<byte[], DecodedValue[]> record)
+        private object?[]? TryReadRow(in Record<byte[], DecodedValue[]> record)
         {
             var row = new object?[node.Width];
             object?[] key;
@@ -116,7 +116,7 @@ internal static class SourceStep
             {
                 key = ReadKey(record, row);
             }
-            catch (Exception e) when (!failsOnUnreadable && !FailureClassifier.SparesRecord(e))
+            catch (Exception e) when (!failsOnUnreadable && !FailureClassifier.MayRecordBeValid(e))
             {
                 RowProblems.Report(new RowProblem(DropCauses.Unreadable(source, isKey: true, e), e, row));
                 return null;
@@ -129,8 +129,8 @@ internal static class SourceStep
                 return null;
             }
 
-            value.AsSpan(0, source.Values.Count).CopyTo(row.AsSpan(_firstValue));
-            var time = _time?.Read(new Record<SqlKey, object?[]>(new SqlKey(key), value, record.Timestamp), default) ?? record.Timestamp;
+            value.AsSpan(0, source.Values.Count).CopyTo(row.AsSpan(_firstValueIndex));
+            var time = _timeColumn?.Read(new Record<SqlKey, object?[]>(new SqlKey(key), value, record.Timestamp), default) ?? record.Timestamp;
             if (time < DateTimeOffset.UnixEpoch)
             {
                 RowProblems.Report(new RowProblem(DropCauses.NoTime(source), null, row));
@@ -158,7 +158,7 @@ internal static class SourceStep
                 return [];
             }
 
-            var values = record.HasKey ? _keys.Read(bytes) : new object?[count];
+            var values = record.HasKey ? _keyFormat.Read(bytes) : new object?[count];
             values.AsSpan().CopyTo(row);
             return values;
         }
@@ -168,7 +168,7 @@ internal static class SourceStep
             for (var i = 0; i < source.Headers.Count; i++)
             {
                 var name = source.Headers[i].Header;
-                var column = _firstValue + source.Values.Count + i;
+                var column = _firstValueIndex + source.Values.Count + i;
                 if (name is null)
                 {
                     row[column] = record.Headers.Select(header => (object?)new object?[] { header.Key, header.Value }).ToList();
@@ -179,9 +179,9 @@ internal static class SourceStep
                 }
             }
 
-            row[_rowTime] = node.IsNeeded(_rowTime) ? time.ToUnixTimeMilliseconds() : null;
-            var partitionIndex = _rowTime + 1;
-            var offsetIndex = _rowTime + 2;
+            row[_rowTimeIndex] = node.IsNeeded(_rowTimeIndex) ? time.ToUnixTimeMilliseconds() : null;
+            var partitionIndex = _rowTimeIndex + 1;
+            var offsetIndex = _rowTimeIndex + 2;
             var hasPartitionAndOffset = row.Length > partitionIndex;
             if (hasPartitionAndOffset && (node.IsNeeded(partitionIndex) || node.IsNeeded(offsetIndex)))
             {

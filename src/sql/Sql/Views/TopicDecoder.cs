@@ -15,16 +15,16 @@ internal sealed class TopicDecoder : ISerde<DecodedValue[]>
 {
     private readonly List<Source> _sources;
     private readonly RowFormat[] _formats;
-    private readonly RowTime? _time;
+    private readonly RowTime? _timeColumn;
     private readonly bool _failsOnUnreadable;
 
     public TopicDecoder(string topic, ViewContext context)
     {
         _sources = context.Sources.FindAll(source => source.Topic == topic);
-        _formats = [.. _sources.Select(source => FormatOf(source, context))];
+        _formats = [.. _sources.Select(source => CreateValueFormat(source, context))];
         // A source without a time column needs the record's own timestamp.
         var allHaveTimeColumn = _sources.TrueForAll(source => source.Values.Any(column => column.Name == source.TimeColumn));
-        _time = allHaveTimeColumn ? RowTime.Of(_sources[0]) : null;
+        _timeColumn = allHaveTimeColumn ? RowTime.Of(_sources[0]) : null;
         _failsOnUnreadable = context.FailsOnUnreadable;
     }
 
@@ -33,7 +33,7 @@ internal sealed class TopicDecoder : ISerde<DecodedValue[]>
     public int IndexOf(Source source) => _sources.FindIndex(known => known.Name == source.Name);
 
     /// <summary>The event time that results keep. No record is dropped for its time here, because a pull query reads those too.</summary>
-    public DateTimeOffset TimeOf(Record<byte[], DecodedValue[]> record, DateTimeOffset partitionTime)
+    public DateTimeOffset ExtractTimestamp(Record<byte[], DecodedValue[]> record, DateTimeOffset partitionTime)
     {
         if (FindEventTime(record, partitionTime) is { } eventTime && eventTime >= DateTimeOffset.UnixEpoch)
         {
@@ -52,7 +52,7 @@ internal sealed class TopicDecoder : ISerde<DecodedValue[]>
             {
                 values[i] = new DecodedValue(_formats[i].Read(bytes), null);
             }
-            catch (Exception e) when (!_failsOnUnreadable && !FailureClassifier.SparesRecord(e))
+            catch (Exception e) when (!_failsOnUnreadable && !FailureClassifier.MayRecordBeValid(e))
             {
                 values[i] = new DecodedValue(null, e);
             }
@@ -65,7 +65,7 @@ internal sealed class TopicDecoder : ISerde<DecodedValue[]>
 
     private DateTimeOffset? FindEventTime(in Record<byte[], DecodedValue[]> record, DateTimeOffset partitionTime)
     {
-        if (_time is null)
+        if (_timeColumn is null)
         {
             return record.Timestamp;
         }
@@ -75,13 +75,13 @@ internal sealed class TopicDecoder : ISerde<DecodedValue[]>
             return null;
         }
 
-        return _time.Read(new Record<SqlKey, object?[]>(null, columns, record.Timestamp), partitionTime);
+        return _timeColumn.Read(new Record<SqlKey, object?[]>(null, columns, record.Timestamp), partitionTime);
     }
 
-    private static RowFormat FormatOf(Source source, ViewContext context)
+    private static RowFormat CreateValueFormat(Source source, ViewContext context)
     {
         var steps = context.SourceSteps.FindAll(step => step.Source == source.Name);
-        var firstValueIndex = SourceStep.FirstValueOf(source);
+        var firstValueIndex = SourceStep.GetFirstValueIndex(source);
         var needed = source.Values
             .Where((column, index) => column.Name == source.TimeColumn || steps.Exists(step => step.Node.IsNeeded(firstValueIndex + index)));
         var neededNames = needed.Select(column => column.Name).ToHashSet();

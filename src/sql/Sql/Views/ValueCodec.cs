@@ -26,7 +26,7 @@ internal sealed class ValueCodec(IViewDialect dialect)
 {
     private const int MaxNumberBytes = 11;
 
-    private static readonly object True = true, False = false;
+    private static readonly object BoxedTrue = true, BoxedFalse = false;
 
     /// <summary>These values are persisted, so add new ones only at the end.</summary>
     private enum Tag : byte
@@ -48,7 +48,7 @@ internal sealed class ValueCodec(IViewDialect dialect)
         OfDialect,
     }
 
-    public static void WriteNumber(long number, IBufferWriter<byte> to) => to.Advance(Put(number, to.GetSpan(MaxNumberBytes)));
+    public static void WriteNumber(long number, IBufferWriter<byte> to) => to.Advance(EncodeVarint(number, to.GetSpan(MaxNumberBytes)));
 
     public static long ReadNumber(ref ReadOnlySpan<byte> from)
     {
@@ -96,7 +96,7 @@ internal sealed class ValueCodec(IViewDialect dialect)
                 WriteDecimal(number, to);
                 break;
             default:
-                WriteOther(value, to, isKey);
+                WriteComplexValue(value, to, isKey);
                 break;
         }
     }
@@ -110,9 +110,9 @@ internal sealed class ValueCodec(IViewDialect dialect)
             case Tag.Null:
                 return null;
             case Tag.False:
-                return False;
+                return BoxedFalse;
             case Tag.True:
-                return True;
+                return BoxedTrue;
             case Tag.Integer:
                 return (int)ReadNumber(ref from);
             case Tag.Bigint:
@@ -162,7 +162,7 @@ internal sealed class ValueCodec(IViewDialect dialect)
         return Read(ref written);
     }
 
-    private static int Put(long number, Span<byte> to)
+    private static int EncodeVarint(long number, Span<byte> to)
     {
         var rest = (ulong)((number << 1) ^ (number >> 63));
         var length = 0;
@@ -185,7 +185,7 @@ internal sealed class ValueCodec(IViewDialect dialect)
     {
         var bytes = to.GetSpan(MaxNumberBytes);
         bytes[0] = (byte)tag;
-        to.Advance(1 + Put(number, bytes[1..]));
+        to.Advance(1 + EncodeVarint(number, bytes[1..]));
     }
 
     private static void WriteDouble(double number, IBufferWriter<byte> to, bool isKey)
@@ -239,7 +239,7 @@ internal sealed class ValueCodec(IViewDialect dialect)
         return bytes;
     }
 
-    private void WriteOther(object value, IBufferWriter<byte> to, bool isKey)
+    private void WriteComplexValue(object value, IBufferWriter<byte> to, bool isKey)
     {
         switch (value)
         {

@@ -21,15 +21,15 @@ internal sealed record RowValue(Compiled Compiled, int[] Uses, int Column = -1, 
         {
             return value.EvaluateOrNull(row, value.Source);
         }
-        catch (SqlException e) when (IsOfData(e))
+        catch (SqlException e) when (IsDataError(e))
         {
-            RowProblems.Failed(e, row, value.Source);
+            RowProblems.ReportFailure(e, row, value.Source);
             return null;
         }
     }
 
     /// <summary>Whether the values are at fault: SQLSTATE class 21 or 22.</summary>
-    public static bool IsOfData(SqlException error) => error.State is ['2', '1' or '2', ..];
+    public static bool IsDataError(SqlException error) => error.State is ['2', '1' or '2', ..];
 
     /// <summary>The same value after a cast.</summary>
     public RowValue As(Compiled cast) => cast.Type == Compiled.Type ? this : new RowValue(cast, Uses);
@@ -44,7 +44,7 @@ internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReferenc
 {
     public const string Unbounded = "so its state grows without a bound";
 
-    private int _names;
+    private int _generatedNameCount;
 
     public FunctionCatalog Functions => functions;
 
@@ -78,10 +78,10 @@ internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReferenc
     /// <summary>The subqueries in expressions, by the text of their placeholders.</summary>
     public Dictionary<string, JoinedSubquery> Subqueries { get; } = [];
 
-    public static SqlException Unsupported(string what, string instead) =>
+    public static SqlException CreateUnsupportedError(string what, string instead) =>
         SqlError.Of(SqlError.FeatureNotSupported, $"A query cannot be kept current with {what}. {instead}");
 
-    public Source Find(SourceReference reference)
+    public Source FindSource(SourceReference reference)
     {
         var source = find(reference);
         if (!Sources.Exists(known => known.Name == source.Name))
@@ -93,21 +93,21 @@ internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReferenc
     }
 
     /// <summary>A column that no query can name.</summary>
-    public ScopeColumn NewColumn(SqlType type) => new(null, $"$V{_names++}", type);
+    public ScopeColumn NewColumn(SqlType type) => new(null, $"$V{_generatedNameCount++}", type);
 
     public RowValue Compile(Expression expression, ViewNode node, bool isCondition = false)
     {
         var compiler = functions.CreateCompiler(node.Scope);
         var compiled = isCondition ? compiler.Condition(expression) : compiler.Compile(expression);
         RejectRelativeTimes(expression, node.Scope);
-        int[] uses = [.. Names.ColumnsOf(expression).Select(node.Scope.Find).Distinct()];
+        int[] uses = [.. Names.GetColumnReferences(expression).Select(node.Scope.Find).Distinct()];
         if (expression is ColumnReference)
         {
             var column = uses[0];
             return new RowValue(compiled, uses, column, node.Facts[column]);
         }
 
-        var fact = new ColumnFact(SlackOf(expression, node));
+        var fact = new ColumnFact(FindSlackMs(expression, node));
         return new RowValue(compiled with { Source = compiled.Source ?? expression }, uses, Fact: fact);
     }
 
@@ -123,19 +123,19 @@ internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReferenc
                 var probe = expression.Replace(part => literal.Equals(part) ? new Literal("word") : null);
                 functions.CreateCompiler(scope).Compile(probe);
             }
-            catch (SqlException e) when (RowValue.IsOfData(e))
+            catch (SqlException e) when (RowValue.IsDataError(e))
             {
-                throw Unsupported($"the time '{literal.Value}', whose value changes without a record", "Write a date.");
+                throw CreateUnsupportedError($"the time '{literal.Value}', whose value changes without a record", "Write a date.");
             }
         }
     }
 
     /// <summary>The time of a value in a column that follows event time.</summary>
-    public long MillisecondsOf(object? time) => time is null ? long.MaxValue / 2 : Dialect.MillisecondsOf(time);
+    public long ToEpochMs(object? time) => time is null ? long.MaxValue / 2 : Dialect.MillisecondsOf(time);
 
     /// <summary>Groups close if there is a watermark, and a column of their key follows event time.</summary>
     /// <param name="slacksMs">The slack of each key column.</param>
-    public Closing? ClosingOf(IEnumerable<long?> slacksMs)
+    public Closing? FindClosing(IEnumerable<long?> slacksMs)
     {
         if (options.Grace is null)
         {
@@ -149,13 +149,13 @@ internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReferenc
         }
 
         var timeColumn = slacks.IndexOf(minSlackMs);
-        return new Closing(key => MillisecondsOf(key[timeColumn]) + minSlackMs);
+        return new Closing(key => ToEpochMs(key[timeColumn]) + minSlackMs);
     }
 
-    public Closing? ClosingOf(ViewNode node, int[] key) => ClosingOf(key.Select(column => node.Facts[column].SlackMs));
+    public Closing? ClosingOf(ViewNode node, int[] key) => FindClosing(key.Select(column => node.Facts[column].SlackMs));
 
     /// <summary>The warning for groups that have a time in their key, and never close.</summary>
-    public string? WindowWarning(string step, ViewNode node, int[] key)
+    public string? FindWindowWarning(string step, ViewNode node, int[] key)
     {
         var hasEventTimeKey = Array.Exists(key, column => node.Facts[column].SlackMs is not null);
         if (hasEventTimeKey && options.Grace is null)
@@ -173,7 +173,7 @@ internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReferenc
     }
 
     /// <summary>The slack of a time that is rounded or moved back.</summary>
-    public long? Shifted(long? slackMs, long earlierMs)
+    public long? ShiftSlack(long? slackMs, long earlierMs)
     {
         if (slackMs is null)
         {
@@ -190,7 +190,7 @@ internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReferenc
         return type == SqlType.Timestamp || type == SqlType.Date || isDialectTime;
     }
 
-    private long? SlackOf(Expression expression, ViewNode node)
+    private long? FindSlackMs(Expression expression, ViewNode node)
     {
         if (expression is ColumnReference column)
         {
@@ -199,21 +199,21 @@ internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReferenc
 
         if (Dialect.FindShift(expression, node.Scope) is { } shift)
         {
-            return Shifted(SlackOf(shift.Time, node), shift.EarlierMs);
+            return ShiftSlack(FindSlackMs(shift.Time, node), shift.EarlierMs);
         }
 
         if (expression is Binary { Operator: "+" or "-", Right: Literal { Value: int or long } amount } arithmetic
-            && SlackOf(arithmetic.Left, node) is { } slackMs)
+            && FindSlackMs(arithmetic.Left, node) is { } slackMs)
         {
-            var amountMs = Convert.ToInt64(amount.Value, null) * UnitMsOf(arithmetic.Left, node);
+            var amountMs = Convert.ToInt64(amount.Value, null) * GetUnitMs(arithmetic.Left, node);
             var earlierMs = arithmetic.Operator == "+" ? -amountMs : amountMs;
-            return Shifted(slackMs, earlierMs);
+            return ShiftSlack(slackMs, earlierMs);
         }
 
         return null;
     }
 
     /// <summary>A number that is added to a date counts days.</summary>
-    private long UnitMsOf(Expression time, ViewNode node) =>
+    private long GetUnitMs(Expression time, ViewNode node) =>
         functions.CreateCompiler(node.Scope).Compile(time).Type == SqlType.Date ? Values.MsPerDay : 1;
 }

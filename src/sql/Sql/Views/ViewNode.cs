@@ -75,7 +75,7 @@ internal sealed class ViewNode
 
     public bool IsNeeded(int column) => _needed[column];
 
-    public void Need(IEnumerable<int> columns)
+    public void MarkNeeded(IEnumerable<int> columns)
     {
         foreach (var column in columns)
         {
@@ -102,13 +102,13 @@ internal sealed class ViewNode
     }
 
     /// <summary>The same rows with other names.</summary>
-    public ViewNode Renamed(IReadOnlyList<ScopeColumn> columns, IReadOnlyList<ScopeColumn> selectable, IReadOnlyList<ColumnFact>? facts = null) =>
+    public ViewNode WithColumnNames(IReadOnlyList<ScopeColumn> columns, IReadOnlyList<ScopeColumn> selectable, IReadOnlyList<ColumnFact>? facts = null) =>
         new(null, columns, this)
         {
             Selectable = selectable,
             Facts = facts ?? Facts,
             Keys = Keys,
             OnNeed = Need,
-            Build = (topology, _) => topology.Of(this),
+            Build = (topology, _) => topology.GetOrBuild(this),
         };
 }

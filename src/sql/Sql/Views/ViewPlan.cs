@@ -29,20 +29,20 @@ internal sealed class ViewPlan
 
     private readonly ViewContext _context;
     private readonly ViewNode _root;
-    private readonly int[] _key;
-    private readonly int[] _values;
+    private readonly int[] _keyColumns;
+    private readonly int[] _valueColumns;
 
     private ViewPlan(ViewNode results, ViewContext context)
     {
         var key = ChooseRecordKey(results, context);
         _context = context;
-        _key = [.. key?.Columns.Distinct().Order() ?? Enumerable.Empty<int>()];
-        _values = [.. Enumerable.Range(0, results.Width).Except(_key)];
-        _root = key is { IsEnforced: false } ? new OrderSteps(context).First(results, _key, null) : results;
-        _root.Need(Enumerable.Range(0, results.Width));
+        _keyColumns = [.. key?.Columns.Distinct().Order() ?? Enumerable.Empty<int>()];
+        _valueColumns = [.. Enumerable.Range(0, results.Width).Except(_keyColumns)];
+        _root = key is { IsEnforced: false } ? new OrderSteps(context).PlanDistinct(results, _keyColumns, null) : results;
+        _root.MarkNeeded(Enumerable.Range(0, results.Width));
         var columns = results.Selectable.Select(column => new Column(column.Label ?? column.Name, column.Type)).ToList();
-        Keys = [.. _key.Select(index => columns[index])];
-        Values = [.. _values.Select(index => columns[index])];
+        Keys = [.. _keyColumns.Select(index => columns[index])];
+        Values = [.. _valueColumns.Select(index => columns[index])];
     }
 
     /// <summary>False if rows are only ever added, so that the result is a stream without keys.</summary>
@@ -61,9 +61,9 @@ internal sealed class ViewPlan
     {
         get
         {
-            var warnings = PlanText.Warnings(_root);
-            var isGrowingKeylessTable = IsTable && _key.Length == 0 && _root.Grows;
-            if (warnings.Count == 0 && isGrowingKeylessTable && _context.ClosingOf(_root, _values) is null)
+            var warnings = PlanText.CollectWarnings(_root);
+            var isGrowingKeylessTable = IsTable && _keyColumns.Length == 0 && _root.Grows;
+            if (warnings.Count == 0 && isGrowingKeylessTable && _context.ClosingOf(_root, _valueColumns) is null)
             {
                 warnings.Add(
                     $"The result counts the copies of each of its rows, {ViewContext.Unbounded}. Select its window or event time too.");
@@ -80,18 +80,18 @@ internal sealed class ViewPlan
     {
         var withoutPullSettings = functions.Settings.Where(setting => !setting.Key.Contains(".pull.", StringComparison.Ordinal));
         functions = functions.With(withoutPullSettings.ToDictionary()).With(functions.Dialect);
-        Validate(query, functions, find);
+        ValidateQuery(query, functions, find);
         var run = Run.Create(new NoTopics(), functions);
         var ranks = new RankLimits();
         try
         {
             var context = new ViewContext(functions, find, options, run, ranks);
-            var results = Plan(query, context);
-            var needsSecondPass = ranks.Settle();
+            var results = PlanQuery(query, context);
+            var needsSecondPass = ranks.CompleteFirstPass();
             if (needsSecondPass)
             {
                 context = new ViewContext(functions, find, options, run, ranks);
-                results = Plan(query, context);
+                results = PlanQuery(query, context);
             }
 
             // Only subqueries that read no source have anything to begin, so this does not block.
@@ -110,30 +110,30 @@ internal sealed class ViewPlan
     }
 
     /// <summary>The plan as indented lines, with the state of each step.</summary>
-    public IReadOnlyList<string> Explain() => [DescribeSink(), .. PlanText.Lines(_root).Select(line => $"  {line}")];
+    public IReadOnlyList<string> Explain() => [DescribeSink(), .. PlanText.FormatTree(_root).Select(line => $"  {line}")];
 
     /// <summary>Adds the steps. They need exactly-once processing. A record without a value deletes the row of its key.</summary>
     /// <returns>A stream has no keys. The key of a table without key columns is one opaque string.</returns>
     public KStream<SqlKey, object?[]> Build(StreamsBuilder builder)
     {
         var topology = new ViewTopology(builder, _context);
-        var rows = topology.Of(_root).Map(row => row, topology.FormatOf(_root));
+        var rows = topology.GetOrBuild(_root).Map(row => row, topology.CreateRowCodec(_root));
         if (!IsTable)
         {
             return rows.ToChanges<SqlKey>().FlatMapValues(change => Enumerable.Repeat(change.Row, checked((int)change.Count)));
         }
 
-        if (_key.Length == 0)
+        if (_keyColumns.Length == 0)
         {
-            return UpsertByWholeRow(rows, topology.FormatOf(_root));
+            return UpsertByWholeRow(rows, topology.CreateRowCodec(_root));
         }
 
-        return rows.ToUpserts(row => new RowKey(row, _key), topology.Keys)
-            .Map((key, row) => (new SqlKey(Pick(key.Row, _key)), row is null ? null! : Pick(row, _values)));
+        return rows.ToUpserts(row => new RowKey(row, _keyColumns), topology.Keys)
+            .Map((key, row) => (new SqlKey(SelectColumns(key.Row, _keyColumns)), row is null ? null! : SelectColumns(row, _valueColumns)));
     }
 
     /// <summary>Each change as its row's columns, followed by the number of copies that are added; negative for those that are removed.</summary>
-    public KStream<SqlKey, object?[]> BuildChanges(StreamsBuilder builder) => new ViewTopology(builder, _context).Of(_root)
+    public KStream<SqlKey, object?[]> BuildChanges(StreamsBuilder builder) => new ViewTopology(builder, _context).GetOrBuild(_root)
         .ToChanges<SqlKey>()
         .MapValues(change => (object?[])[.. change.Row, change.Count]);
 
@@ -155,14 +155,14 @@ internal sealed class ViewPlan
     /// <summary>The key of each record is the hash of its row, followed by the number of the row's copy.</summary>
     private KStream<SqlKey, object?[]> UpsertByWholeRow(KRelation<object?[]> rows, RowCodec format)
     {
-        var closing = _context.ClosingOf(_root, _values);
-        Func<object?[], long>? getClosingTime = closing is null ? null : row => closing.At(new RowKey(row, _values));
+        var closing = _context.ClosingOf(_root, _valueColumns);
+        Func<object?[], long>? getClosingTime = closing is null ? null : row => closing.At(new RowKey(row, _valueColumns));
         return rows.NumberCopies(AppendRecordKey, format, getClosingTime)
             .ToUpserts(row => (string)row[^1]!, Serdes.For<string>())
             .Map((key, row) => (new SqlKey([key]), row?[..^1]!));
 
         object?[] AppendRecordKey(object?[] row, long copy) =>
-            [.. row, string.Create(CultureInfo.InvariantCulture, $"{HashOf(row, format)}-{copy}")];
+            [.. row, string.Create(CultureInfo.InvariantCulture, $"{HashRow(row, format)}-{copy}")];
     }
 
     /// <summary>Prefers a key that is already enforced, because it needs no further step.</summary>
@@ -173,12 +173,12 @@ internal sealed class ViewPlan
             return null;
         }
 
-        return results.Keys.Where(key => IsStorable(key, results, context)).MaxBy(key => key.IsEnforced);
+        return results.Keys.Where(key => CanBeRecordKey(key, results, context)).MaxBy(key => key.IsEnforced);
     }
 
-    private static object?[] Pick(object?[] row, int[] columns) => Array.ConvertAll(columns, column => row[column]);
+    private static object?[] SelectColumns(object?[] row, int[] columns) => Array.ConvertAll(columns, column => row[column]);
 
-    private static string HashOf(object?[] row, RowCodec format)
+    private static string HashRow(object?[] row, RowCodec format)
     {
         var bytes = new ArrayBufferWriter<byte>();
         format.Write(row, bytes);
@@ -188,7 +188,7 @@ internal sealed class ViewPlan
     }
 
     /// <summary>A record's key needs one form for equal values, and its value at least one column.</summary>
-    private static bool IsStorable(UniqueKey key, ViewNode results, ViewContext context)
+    private static bool CanBeRecordKey(UniqueKey key, ViewNode results, ViewContext context)
     {
         var dialect = context.Functions.Dialect;
         SqlType[] types =
@@ -213,7 +213,7 @@ internal sealed class ViewPlan
         || functions.Dialect.Views.IsVolatile(call);
 
     /// <summary>Plans the query as a pull query first, which reports invalid SQL.</summary>
-    private static void Validate(QueryExpression query, FunctionCatalog functions, Func<SourceReference, Source> find)
+    private static void ValidateQuery(QueryExpression query, FunctionCatalog functions, Func<SourceReference, Source> find)
     {
         var run = Run.Create(new NoTopics(), functions);
         try
@@ -229,18 +229,18 @@ internal sealed class ViewPlan
         {
             if (part is Parameter)
             {
-                throw ViewContext.Unsupported("a parameter", "Write its value into the query.");
+                throw ViewContext.CreateUnsupportedError("a parameter", "Write its value into the query.");
             }
 
             if (part is Call call && IsVolatile(call, functions))
             {
-                throw ViewContext.Unsupported(
+                throw ViewContext.CreateUnsupportedError(
                     $"{functions.Dialect.NameOf(call.Name)}(), whose value changes without a record", "Use it in the query that reads the result.");
             }
         }
     }
 
-    private static ViewNode Plan(QueryExpression query, ViewContext context)
+    private static ViewNode PlanQuery(QueryExpression query, ViewContext context)
     {
         try
         {
@@ -250,7 +250,7 @@ internal sealed class ViewPlan
             && QueryParts.Of(query).Any(part => part is SubQuery or SourceReference { IsLateral: true }))
         {
             // The query is valid, so a name that is missing here is one of an outer query.
-            throw ViewContext.Unsupported(
+            throw ViewContext.CreateUnsupportedError(
                 "a subquery that names the outer row elsewhere than in its own WHERE, or in a UNION", $"Write it as a join. ({e.Message})");
         }
     }

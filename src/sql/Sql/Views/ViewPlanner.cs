@@ -9,7 +9,7 @@ namespace Milena.Sql.Views;
 internal sealed class ViewPlanner(ViewContext context)
 {
     /// <summary>The columns of a step, for the parts of pull queries that resolve names.</summary>
-    public static Relation Describe(ViewNode node) => new(node.Scope, node.Selectable, AsyncEnumerable.Empty<object?[]>);
+    public static Relation ToEmptyRelation(ViewNode node) => new(node.Scope, node.Selectable, AsyncEnumerable.Empty<object?[]>);
 
     /// <param name="named">The named queries in scope.</param>
     /// <param name="correlation">Null outside of a subquery.</param>
@@ -19,7 +19,7 @@ internal sealed class ViewPlanner(ViewContext context)
         {
             if (query.IsRecursive && ReadsName(definition, name))
             {
-                throw ViewContext.Unsupported("WITH RECURSIVE", "Ask such a query once.");
+                throw ViewContext.CreateUnsupportedError("WITH RECURSIVE", "Ask such a query once.");
             }
 
             var earlierQueries = named;
@@ -40,13 +40,13 @@ internal sealed class ViewPlanner(ViewContext context)
         var combined = PlanBranch(firstBranch, named, null, Ending.None);
         foreach (var branch in query.Branches.Skip(1))
         {
-            combined = Combine(combined, PlanBranch(branch, named, null, Ending.None), branch.Operator);
+            combined = PlanSetOperation(combined, PlanBranch(branch, named, null, Ending.None), branch.Operator);
         }
 
-        var names = Describe(combined);
+        var names = ToEmptyRelation(combined);
         if (dialect.Rules.HasStandardNames)
         {
-            names = names.Named([]);
+            names = names.WithColumnNames([]);
         }
 
         if (!ending.PicksRows)
@@ -55,13 +55,13 @@ internal sealed class ViewPlanner(ViewContext context)
         }
 
         var select = new SelectStep(new FromStep(this, named, context), null, context);
-        return select.Plan(combined.Renamed(names.Scope.Columns, names.Selectable), QueryPlanner.Everything, ending);
+        return select.Plan(combined.WithColumnNames(names.Scope.Columns, names.Selectable), QueryPlanner.Everything, ending);
     }
 
     private static bool ReadsName(QueryExpression query, string name) =>
         QueryParts.Of(query).Any(part => part is SourceReference { Schema: null } source && source.Name == name);
 
-    private static Compiled ValueOf(ViewNode node, int index) => node.Untyped?.GetValueOrDefault(index) ?? node.ColumnOf(index).Compiled;
+    private static Compiled CompileColumn(ViewNode node, int index) => node.Untyped?.GetValueOrDefault(index) ?? node.GetColumnValue(index).Compiled;
 
     private ViewNode PlanBranch(
         QueryBranch branch, ImmutableDictionary<string, NamedView> named, Correlation? correlation, Ending ending)
@@ -76,17 +76,17 @@ internal sealed class ViewPlanner(ViewContext context)
         return new SelectStep(from, correlation, context).Plan(input, select, ending);
     }
 
-    private ViewNode Combine(ViewNode first, ViewNode next, SetOperator operation)
+    private ViewNode PlanSetOperation(ViewNode first, ViewNode next, SetOperator operation)
     {
         var pairs = Enumerable.Range(0, first.Width)
-            .Select(index => context.Functions.Dialect.Unify(ValueOf(first, index), ValueOf(next, index), "UNION")!.Value)
+            .Select(index => context.Functions.Dialect.Unify(CompileColumn(first, index), CompileColumn(next, index), "UNION")!.Value)
             .ToList();
         List<ScopeColumn> columns = [.. first.Selectable.Zip(pairs, (column, pair) => column with { Type = pair.Type })];
         var isUnion = operation is SetOperator.UnionAll or SetOperator.Union;
         var sideColumn = context.NewColumn(SqlType.Boolean);
         ViewNode CastSide(ViewNode rows, int index)
         {
-            var values = pairs.Select((pair, column) => rows.ColumnOf(column).As(pair.Values[index] with { Typed = null }));
+            var values = pairs.Select((pair, column) => rows.GetColumnValue(column).As(pair.Values[index] with { Typed = null }));
             var items = columns.Zip(values).ToList();
             if (!isUnion)
             {
@@ -102,17 +102,17 @@ internal sealed class ViewPlanner(ViewContext context)
         return operation switch
         {
             SetOperator.UnionAll => both,
-            SetOperator.Union => new OrderSteps(context).First(both, key, "Distinct"),
-            _ => Choose(both, key, operation),
+            SetOperator.Union => new OrderSteps(context).PlanDistinct(both, key, "Distinct"),
+            _ => PlanIntersectOrExcept(both, key, operation),
         };
     }
 
     /// <summary>Counts each row on both sides, and repeats it as often as INTERSECT or EXCEPT says.</summary>
     /// <param name="both">Its last column is true for the rows of the first side.</param>
-    private ViewNode Choose(ViewNode both, int[] key, SetOperator operation)
+    private ViewNode PlanIntersectOrExcept(ViewNode both, int[] key, SetOperator operation)
     {
         var width = key.Length;
-        both.Need([.. key, width]);
+        both.MarkNeeded([.. key, width]);
         RunningCall CountRowsOfSide(bool isFirst) => new(new RunningCount(), [], new Compiled(SqlType.Boolean, row => (bool)row[width]! == isFirst));
         RunningCall[] calls = [CountRowsOfSide(true), CountRowsOfSide(false)];
         var counts = GroupStep.Aggregate(
@@ -129,7 +129,7 @@ internal sealed class ViewPlanner(ViewContext context)
         {
             Facts = [.. counts.Facts.Take(width)],
             Keys = operation is SetOperator.Intersect or SetOperator.Except ? counts.Keys : [],
-            Build = (topology, _) => topology.Of(counts).Repeat(row => CountCopies((long)row[width]!, (long)row[width + 1]!)).Map(row => row[..width]),
+            Build = (topology, _) => topology.GetOrBuild(counts).Repeat(row => CountCopies((long)row[width]!, (long)row[width + 1]!)).Map(row => row[..width]),
         };
     }
 }

@@ -10,42 +10,42 @@ internal sealed class ViewTopology(StreamsBuilder builder, ViewContext context)
     /// <summary>Begins the name of each store that keeps the rows of a source table, under the keys of its records.</summary>
     public const string TablePrefix = "TABLE-STORE-";
 
-    private readonly Dictionary<ViewNode, KRelation<object?[]>> _built = [];
+    private readonly Dictionary<ViewNode, KRelation<object?[]>> _relationsByNode = [];
     private readonly Dictionary<string, (KStream<byte[], DecodedValue[]> Records, TopicDecoder Decoder)> _topics = [];
-    private int _tables;
+    private int _tableCount;
 
     public KeyCodec Keys { get; } = new(context.Codec);
 
     /// <summary>A generated name would change with the number of steps before it.</summary>
-    public string NewTableName() => $"{TablePrefix}{_tables++}";
+    public string NewTableName() => $"{TablePrefix}{_tableCount++}";
 
-    public KRelation<object?[]> Of(ViewNode node)
+    public KRelation<object?[]> GetOrBuild(ViewNode node)
     {
-        if (!_built.TryGetValue(node, out var relation))
+        if (!_relationsByNode.TryGetValue(node, out var relation))
         {
             relation = node.Build(this, node);
-            _built[node] = relation;
+            _relationsByNode[node] = relation;
         }
 
         return relation;
     }
 
     /// <summary>The format of a step's rows, with only the columns that are needed.</summary>
-    public RowCodec FormatOf(ViewNode node) => new(context.Codec, node.Width, node.NeededColumns);
+    public RowCodec CreateRowCodec(ViewNode node) => new(context.Codec, node.Width, node.NeededColumns);
 
     /// <param name="closing">The key column by which groups close; null if they never do.</param>
-    public KGroupedRelation<RowKey, object?[]> Group(ViewNode node, int[] key, Closing? closing) =>
-        Of(node).Map(row => row, FormatOf(node)).GroupBy(row => new RowKey(row, key), Keys, closing?.At);
+    public KGroupedRelation<RowKey, object?[]> GroupByKey(ViewNode node, int[] key, Closing? closing) =>
+        GetOrBuild(node).Map(row => row, CreateRowCodec(node)).GroupBy(row => new RowKey(row, key), Keys, closing?.At);
 
     /// <summary>The records of a source's topic, which a topology reads only once.</summary>
     /// <returns>The records, and which of their decoded values is the source's.</returns>
-    public (KStream<byte[], DecodedValue[]> Records, int Index) Read(Source source)
+    public (KStream<byte[], DecodedValue[]> Records, int Index) ReadSource(Source source)
     {
         if (!_topics.TryGetValue(source.Topic, out var topic))
         {
             var decoder = new TopicDecoder(source.Topic, context);
             var start = decoder.HasTable ? OffsetReset.Earliest : (OffsetReset?)null;
-            var records = builder.Stream(source.Topic, Serdes.For<byte[]>(), decoder, decoder.TimeOf, start);
+            var records = builder.Stream(source.Topic, Serdes.For<byte[]>(), decoder, decoder.ExtractTimestamp, start);
             topic = (records, decoder);
             _topics[source.Topic] = topic;
         }
@@ -54,10 +54,10 @@ internal sealed class ViewTopology(StreamsBuilder builder, ViewContext context)
     }
 
     /// <summary>Constant rows need a task that emits them, so they are attached to the first source.</summary>
-    public KRelation<object?[]> Constants(IReadOnlyList<object?[]> rows)
+    public KRelation<object?[]> CreateConstantRelation(IReadOnlyList<object?[]> rows)
     {
         var source = context.Sources[0];
-        var sourceRows = Read(source).Records.ToRelation(context.Options.Partitions(source.Topic));
+        var sourceRows = ReadSource(source).Records.ToRelation(context.Options.Partitions(source.Topic));
         var empty = sourceRows.FlatMap<object?[]>(_ => []);
         return empty.Concat(rows);
     }

@@ -24,17 +24,17 @@ internal readonly record struct Field(string Name, SqlType? Type, object? Value)
     }
 
     /// <summary>PostgreSQL's text has no zero character, and clients cut a value there. JSON has an escape for it.</summary>
-    public static Field OfText(string name, string text)
+    public static Field FromText(string name, string text)
     {
         if (text.Contains('\0', StringComparison.Ordinal))
         {
-            return new Field(name, PgTypes.Json, JsonOf(text, SqlType.String));
+            return new Field(name, PgTypes.Json, FormatAsJson(text, SqlType.String));
         }
 
         return new Field(name, SqlType.String, text);
     }
 
-    public static string JsonOf(object value, SqlType type) => Encoding.UTF8.GetString(WriteJson(json => SqlJsonCodec.Write(json, value, type)));
+    public static string FormatAsJson(object value, SqlType type) => Encoding.UTF8.GetString(WriteJson(json => SqlJsonCodec.Write(json, value, type)));
 
     public static ReadOnlySpan<byte> WriteJson(Action<Utf8JsonWriter> write) => JsonWriting.ToUtf8(write, Options);
 
@@ -60,7 +60,7 @@ internal readonly record struct Field(string Name, SqlType? Type, object? Value)
 
         if (column == PgTypes.Json)
         {
-            return JsonOf(Value!, Type);
+            return FormatAsJson(Value!, Type);
         }
 
         // The only other widening is from bigint to numeric.

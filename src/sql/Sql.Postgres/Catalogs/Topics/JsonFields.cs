@@ -31,13 +31,13 @@ internal sealed class JsonFields(IEnumerable<string>? wanted)
             json.Read();
             while (json.Read() && json.TokenType == JsonTokenType.PropertyName)
             {
-                var name = NameOf(ref json, ref searchStart);
+                var name = ReadWantedName(ref json, ref searchStart);
                 json.Read();
                 var start = (int)json.TokenStartIndex;
                 json.Skip();
                 if (name is not null)
                 {
-                    fields.Add(FieldOf(name, ref json, data[start..(int)json.BytesConsumed]));
+                    fields.Add(ReadField(name, ref json, data[start..(int)json.BytesConsumed]));
                 }
             }
 
@@ -51,19 +51,19 @@ internal sealed class JsonFields(IEnumerable<string>? wanted)
         }
     }
 
-    private static Field FieldOf(string name, ref Utf8JsonReader json, ReadOnlySpan<byte> rawValue) => json.TokenType switch
+    private static Field ReadField(string name, ref Utf8JsonReader json, ReadOnlySpan<byte> rawValue) => json.TokenType switch
     {
         JsonTokenType.Null => new Field(name, null, null),
         JsonTokenType.True or JsonTokenType.False => new Field(name, SqlType.Boolean, json.GetBoolean()),
         JsonTokenType.Number when json.TryGetInt64(out var integer) => new Field(name, SqlType.Bigint, integer),
-        JsonTokenType.Number when NumberOf(rawValue) is { } number => new Field(name, PgTypes.Numeric, number),
-        JsonTokenType.String when TextOf(ref json) is { } text => Field.OfText(name, text),
+        JsonTokenType.Number when TryParseNumber(rawValue) is { } number => new Field(name, PgTypes.Numeric, number),
+        JsonTokenType.String when TryReadString(ref json) is { } text => Field.FromText(name, text),
         _ when Utf8.IsValid(rawValue) => new Field(name, PgTypes.Json, Encoding.UTF8.GetString(rawValue)),
         _ => new Field(name, SqlType.Bytes, rawValue.ToArray()),
     };
 
     /// <returns>Null if the number has more digits than a numeric holds.</returns>
-    private static object? NumberOf(ReadOnlySpan<byte> rawValue)
+    private static object? TryParseNumber(ReadOnlySpan<byte> rawValue)
     {
         try
         {
@@ -76,7 +76,7 @@ internal sealed class JsonFields(IEnumerable<string>? wanted)
     }
 
     /// <returns>Null if the string is not UTF-8, or has half of a surrogate pair.</returns>
-    private static string? TextOf(ref Utf8JsonReader json)
+    private static string? TryReadString(ref Utf8JsonReader json)
     {
         try
         {
@@ -90,11 +90,11 @@ internal sealed class JsonFields(IEnumerable<string>? wanted)
 
     /// <param name="searchStart">Where the search starts. Most records have their fields in the order of the columns.</param>
     /// <returns>Null if the field is not wanted.</returns>
-    private string? NameOf(ref Utf8JsonReader json, ref int searchStart)
+    private string? ReadWantedName(ref Utf8JsonReader json, ref int searchStart)
     {
         if (_wanted is null || json.ValueIsEscaped)
         {
-            return TextOf(ref json);
+            return TryReadString(ref json);
         }
 
         for (var i = 0; i < _wanted.Length; i++)

@@ -15,18 +15,18 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
     /// <summary>Bounds the cache, because arbitrary binary data can look like any number of schema IDs.</summary>
     private const int MaxSchemas = 10_000;
 
-    private readonly JsonFields _wanted = new(wanted);
-    private readonly JsonFields _all = new(null);
+    private readonly JsonFields _wantedFieldsReader = new(wanted);
+    private readonly JsonFields _allFieldsReader = new(null);
     private readonly Dictionary<(int?, Guid?), RegisteredSchema?> _schemas = [];
     private readonly Dictionary<(int?, Guid?, string), (IJsonCodec Json, SchemaCodec? Values)> _codecs = [];
 
     /// <summary>The data as text. Data with a registered schema becomes its JSON.</summary>
     /// <returns>Null if the data is binary.</returns>
-    public string? TextOf(byte[] data)
+    public string? ReadText(byte[] data)
     {
         try
         {
-            var text = Open(data) is { } framed ? JsonOf(framed) : data;
+            var text = TryReadFrame(data) is { } framed ? ConvertToJson(framed) : data;
             return Utf8.IsValid(text) && !text.Contains((byte)0) ? Encoding.UTF8.GetString(text) : null;
         }
         catch (FormatException e) when (e is not RuleException)
@@ -36,11 +36,11 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
     }
 
     /// <returns>No fields unless the data is a JSON object, an Avro record or a Protobuf message.</returns>
-    public List<Field> FieldsOf(byte[] data)
+    public List<Field> ReadFields(byte[] data)
     {
         try
         {
-            return Open(data) is { } framed ? ReadFramedFields(framed) : _wanted.Read(data);
+            return TryReadFrame(data) is { } framed ? ReadFramedFields(framed) : _wantedFieldsReader.Read(data);
         }
         catch (FormatException e) when (e is not RuleException)
         {
@@ -53,13 +53,13 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
     {
         if (framed.Schema is ProtobufSchema file)
         {
-            var message = file.ShapeOf(framed.Message);
-            return _all.Read(JsonOf(framed)).ConvertAll(field => OfProtobuf(field, message));
+            var message = file.GetMessageShape(framed.Message);
+            return _allFieldsReader.Read(ConvertToJson(framed)).ConvertAll(field => ConvertProtobufField(field, message));
         }
 
         if (framed.Values is not { Type: StructType row })
         {
-            return _wanted.Read(JsonOf(framed));
+            return _wantedFieldsReader.Read(ConvertToJson(framed));
         }
 
         if (framed.Values.Read(framed.Data.Span) is not object?[] values)
@@ -67,10 +67,10 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
             return [];
         }
 
-        return [.. row.Fields.Select((field, index) => OfAvro(field.Name, field.Type, values[index]))];
+        return [.. row.Fields.Select((field, index) => ConvertAvroField(field.Name, field.Type, values[index]))];
     }
 
-    private static ReadOnlySpan<byte> JsonOf(Framed framed)
+    private static ReadOnlySpan<byte> ConvertToJson(Framed framed)
     {
         if (framed.Schema.Format == SchemaFormat.Json)
         {
@@ -80,15 +80,15 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
         return Field.WriteJson(json => framed.Json.Read(framed.Data.Span, json));
     }
 
-    private static Field OfAvro(string name, SqlType type, object? value) => value switch
+    private static Field ConvertAvroField(string name, SqlType type, object? value) => value switch
     {
         null => new Field(name, null, null),
-        string text => Field.OfText(name, text),
+        string text => Field.FromText(name, text),
         int number when type == SqlType.Integer => new Field(name, SqlType.Bigint, (long)number),
         float number => new Field(name, PgTypes.Real, (double)number),
         _ when type is DecimalType => new Field(name, PgTypes.Numeric, value),
         _ when type == SqlType.Timestamp => new Field(name, PgTypes.TimestampTz, value),
-        _ when type is StructType or MapType or ArrayType => new Field(name, PgTypes.Json, Field.JsonOf(value, type)),
+        _ when type is StructType or MapType or ArrayType => new Field(name, PgTypes.Json, Field.FormatAsJson(value, type)),
         _ => new Field(name, type, value),
     };
 
@@ -96,7 +96,7 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
     /// Gives a field of Protobuf's JSON the name and type that the schema has. The JSON is used because it is exact: the values of streams have no
     /// nanoseconds, and no unsigned numbers of 64 bits.
     /// </summary>
-    private static Field OfProtobuf(Field field, ProtoShape message)
+    private static Field ConvertProtobufField(Field field, ProtoShape message)
     {
         if (message.Form != ProtoForm.Fields)
         {
@@ -126,7 +126,7 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
     }
 
     /// <returns>Null if SQL has no types for the schema, as for a record that contains itself. Its JSON is then used.</returns>
-    private static SchemaCodec? ValuesOf(ParsedSchema schema)
+    private static SchemaCodec? TryCreateValueCodec(ParsedSchema schema)
     {
         try
         {
@@ -139,7 +139,7 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
     }
 
     /// <returns>Null unless the data begins with the id of a registered schema.</returns>
-    private Framed? Open(byte[] data)
+    private Framed? TryReadFrame(byte[] data)
     {
         if (registry is null || !SchemaFrame.TryRead(data, SchemaFormat.Avro, out var id, out _))
         {
@@ -147,7 +147,7 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
         }
 
         // Read the frame again in the schema's own format, because Protobuf has message indexes after the ID.
-        var registered = Find(registry, id!);
+        var registered = FindSchema(registry, id!);
         if (registered is null || !SchemaFrame.TryRead(data, registered.Schema.Format, out var frame, out var length))
         {
             return null;
@@ -158,7 +158,7 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
         var key = (frame.Id, frame.Guid, string.Join(',', message));
         if (!_codecs.TryGetValue(key, out var codecs))
         {
-            codecs = (schema.CreateJsonCodec(message), ValuesOf(schema));
+            codecs = (schema.CreateJsonCodec(message), TryCreateValueCodec(schema));
             _codecs[key] = codecs;
         }
 
@@ -167,7 +167,7 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
         return new Framed(schema, message, codecs.Json, codecs.Values, bodyAfterRules);
     }
 
-    private RegisteredSchema? Find(ISchemaRegistry schemas, SchemaFrame frame)
+    private RegisteredSchema? FindSchema(ISchemaRegistry schemas, SchemaFrame frame)
     {
         if (frame.Id <= 0)
         {

@@ -38,7 +38,7 @@ internal sealed class TopicColumns
         // The field that was seen first gets the name, so that a column keeps its meaning when more fields are learned.
         foreach (var (index, field) in fields.Index())
         {
-            var name = PgNames.Shown(field.Name);
+            var name = PgNames.ToDisplayName(field.Name);
             while (!usedNames.Add(name))
             {
                 name += "_";
@@ -69,7 +69,7 @@ internal sealed class TopicColumns
     /// Formats the headers as a JSON array, because keys may repeat. Text goes into the member <c>value</c> and
     /// binary data into <c>base64</c>, so that readers can tell them apart.
     /// </summary>
-    private static string HeadersOf(StoredRecord record)
+    private static string FormatHeaders(StoredRecord record)
     {
         if (record.Headers is not { Count: > 0 } headers)
         {
@@ -138,15 +138,15 @@ internal sealed class TopicColumns
                     ReadFieldColumns(record, record.Value, row);
                 }
 
-                row[fieldCount] = Whole(record, record.Key, fieldCount);
-                row[fieldCount + 1] = Whole(record, record.Value, fieldCount + 1);
+                row[fieldCount] = ReadKeyOrValue(record, record.Key, fieldCount);
+                row[fieldCount + 1] = ReadKeyOrValue(record, record.Value, fieldCount + 1);
             }
             catch (RuleException e)
             {
-                throw SqlError.Of("22000", $"{Place(record)} cannot be read: {e.Message}");
+                throw SqlError.Of("22000", $"{DescribeRecord(record)} cannot be read: {e.Message}");
             }
 
-            row[fieldCount + 2] = _needed[fieldCount + 2] ? HeadersOf(record) : null;
+            row[fieldCount + 2] = _needed[fieldCount + 2] ? FormatHeaders(record) : null;
             row[fieldCount + 3] = record.Partition;
             row[fieldCount + 4] = record.Offset;
             row[fieldCount + 5] = record.TimestampMs;
@@ -155,7 +155,7 @@ internal sealed class TopicColumns
 
         private void ReadFieldColumns(in StoredRecord record, byte[] value, object?[] row)
         {
-            foreach (var field in _payloads.FieldsOf(value))
+            foreach (var field in _payloads.ReadFields(value))
             {
                 if (!_positions.TryGetValue(field.Name, out var column))
                 {
@@ -164,12 +164,12 @@ internal sealed class TopicColumns
 
                 if (!field.TryFit(_columns._fields[column].Type, out row[column]))
                 {
-                    throw Mismatch(record, column);
+                    throw WidenColumnAndCreateError(record, column);
                 }
             }
         }
 
-        private object? Whole(in StoredRecord record, byte[]? data, int column)
+        private object? ReadKeyOrValue(in StoredRecord record, byte[]? data, int column)
         {
             if (data is null || !_needed[column])
             {
@@ -181,20 +181,20 @@ internal sealed class TopicColumns
                 return data;
             }
 
-            return _payloads.TextOf(data) ?? throw Mismatch(record, column);
+            return _payloads.ReadText(data) ?? throw WidenColumnAndCreateError(record, column);
         }
 
-        private SqlException Mismatch(in StoredRecord record, int column)
+        private SqlException WidenColumnAndCreateError(in StoredRecord record, int column)
         {
             _columns._guess.Learn(record, new Payloads(_registry));
             var (name, type) = _columns.Columns[column];
             return SqlError.Of(
                 "42804",
-                $"{Place(record)} has a value that does not fit the column {PgNames.Quoted(name)}, which was guessed to be {PgTypes.Display(type)}. "
+                $"{DescribeRecord(record)} has a value that does not fit the column {PgNames.QuoteIfNeeded(name)}, which was guessed to be {PgTypes.Display(type)}. "
                     + "The column has a wider type now: run the query again.");
         }
 
-        private string Place(in StoredRecord record) =>
+        private string DescribeRecord(in StoredRecord record) =>
             $"The record at offset {record.Offset} in partition {record.Partition} of the topic {_columns._topic}";
     }
 }

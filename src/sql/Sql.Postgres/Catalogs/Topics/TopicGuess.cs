@@ -26,9 +26,9 @@ internal sealed class TopicGuess
         var isValueBinary = false;
         try
         {
-            isKeyBinary = record.Key is not null && payloads.TextOf(record.Key) is null;
-            isValueBinary = record.Value is not null && payloads.TextOf(record.Value) is null;
-            fields = record.Value is null ? [] : payloads.FieldsOf(record.Value);
+            isKeyBinary = record.Key is not null && payloads.ReadText(record.Key) is null;
+            isValueBinary = record.Value is not null && payloads.ReadText(record.Value) is null;
+            fields = record.Value is null ? [] : payloads.ReadFields(record.Value);
         }
         catch (RuleException)
         {
@@ -61,7 +61,7 @@ internal sealed class TopicGuess
         }
     }
 
-    private bool CanAddField(string name) => _fields.Count < MaxFields && IsName(name);
+    private bool CanAddField(string name) => _fields.Count < MaxFields && IsValidColumnName(name);
 
-    private static bool IsName(string name) => name.Length is > 0 and <= MaxNameLength && !name.Contains('\0', StringComparison.Ordinal);
+    private static bool IsValidColumnName(string name) => name.Length is > 0 and <= MaxNameLength && !name.Contains('\0', StringComparison.Ordinal);
 }

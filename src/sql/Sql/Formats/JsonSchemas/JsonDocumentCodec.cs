@@ -88,7 +88,7 @@ internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : Sc
                 json.WriteEndObject();
                 break;
             case (JsonForm.Choice, object?[] choice):
-                var chosen = SqlForm.ChosenOf(choice);
+                var chosen = SqlForm.FindChosenIndex(choice);
                 var chosenValue = chosen < 0 ? null : choice[chosen];
                 Write(json, shape.Parts[Math.Max(0, chosen)], chosenValue);
                 break;
@@ -129,7 +129,7 @@ internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : Sc
             case (JsonForm.Choice, _):
                 var choice = new object?[shape.Parts.Count];
                 var chosen = 0;
-                while (chosen < choice.Length && !Fits(shape.Parts[chosen], json))
+                while (chosen < choice.Length && !MatchesShape(shape.Parts[chosen], json))
                 {
                     chosen++;
                 }
@@ -172,7 +172,7 @@ internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : Sc
             {
                 values[field] = Read(shape.Parts[field], ref json);
             }
-            catch (Exception e) when (FieldException.IsOfValue(e))
+            catch (Exception e) when (FieldException.IsCausedByValue(e))
             {
                 throw FieldException.Of(fields[field].Name, fields[field].Type, e);
             }
@@ -226,7 +226,7 @@ internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : Sc
     }
 
     /// <param name="json">A copy of the reader, so it may be advanced.</param>
-    private static bool Fits(JsonShape shape, Utf8JsonReader json)
+    private static bool MatchesShape(JsonShape shape, Utf8JsonReader json)
     {
         switch (shape.Form, json.TokenType)
         {

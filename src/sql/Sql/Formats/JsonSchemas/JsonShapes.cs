@@ -30,18 +30,18 @@ internal sealed record JsonShape(SqlType Type, JsonForm Form = JsonForm.Value, p
 internal sealed class JsonShapes
 {
     /// <summary>Shapes by type, or by the type's list of fields, which an optional type shares with its required form.</summary>
-    private readonly Dictionary<object, JsonShape> _known = new(ReferenceEqualityComparer.Instance);
+    private readonly Dictionary<object, JsonShape> _shapeCache = new(ReferenceEqualityComparer.Instance);
 
     /// <exception cref="FormatException">SQL has no such type.</exception>
-    public JsonShape Of(JsonSchemaNode node) => GetOrCreateShape(new JsonSchemaTypes(SqlForm.Instance.Rules).Of(node));
+    public JsonShape Of(JsonSchemaNode node) => GetOrCreateShape(new JsonSchemaTypes(SqlForm.Instance.Rules).MapType(node));
 
     private JsonShape GetOrCreateShape(DataType type)
     {
         var key = type.Fields.Count > 0 ? type.Fields : (object)type;
-        if (!_known.TryGetValue(key, out var shape))
+        if (!_shapeCache.TryGetValue(key, out var shape))
         {
             shape = CreateShape(type);
-            _known[key] = shape;
+            _shapeCache[key] = shape;
         }
 
         return shape;
@@ -66,7 +66,7 @@ internal sealed class JsonShapes
                 var structForm = type.Kind == DataKind.Struct ? JsonForm.Fields : JsonForm.Choice;
                 return new JsonShape(new StructType([.. fieldTypes]), structForm, [.. fieldShapes]);
             default:
-                return new JsonShape(SqlForm.TypeOf(type));
+                return new JsonShape(SqlForm.ToSqlType(type));
         }
     }
 }

@@ -70,7 +70,7 @@ internal static class KsqlJsonSchemaWriter
                 json.WriteEndObject();
                 break;
             default:
-                WriteSimple(json, type);
+                WriteScalarType(json, type);
                 break;
         }
     }
@@ -87,7 +87,7 @@ internal static class KsqlJsonSchemaWriter
         json.WriteEndObject();
     }
 
-    private static void WriteSimple(Utf8JsonWriter json, SqlType type)
+    private static void WriteScalarType(Utf8JsonWriter json, SqlType type)
     {
         var (jsonType, title, connectType) = type switch
         {

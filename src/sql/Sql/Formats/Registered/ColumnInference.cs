@@ -11,16 +11,16 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
     /// Returns the statement with all its columns. If it declares no key columns or no value columns, they are inferred from the schemas.
     /// </summary>
     /// <exception cref="SqlException">A schema is missing or has no columns, or the statement names a schema and columns too.</exception>
-    public CreateSource Complete(CreateSource create, SourceProperties properties, string topic, string keyFormat, string valueFormat)
+    public CreateSource AddInferredColumns(CreateSource create, SourceProperties properties, string topic, string keyFormat, string valueFormat)
     {
         var completedProperties = new Dictionary<string, object?>(create.Properties, StringComparer.OrdinalIgnoreCase);
-        var keys = Infer(
+        var keys = InferColumns(
             new SchemaLocation(registry, topic, IsKey: true, properties.KeySchema),
             keyFormat,
             isBare: keyFormat != "PROTOBUF",
             hasColumns: create.Columns.Any(column => column.Kind == ColumnKind.Key),
             completedProperties);
-        var values = Infer(
+        var values = InferColumns(
             new SchemaLocation(registry, topic, IsKey: false, properties.ValueSchema),
             valueFormat,
             isBare: properties.WrapsSingleValue == false,
@@ -41,37 +41,37 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
 
     /// <summary>Checks the columns of a query's results against the schemas that they will be written with.</summary>
     /// <exception cref="SqlException">They differ.</exception>
-    public void Check(Source sink)
+    public void CheckSinkColumns(Source sink)
     {
         var keyLocation = new SchemaLocation(registry, sink.Topic, IsKey: true, sink.KeySchema);
-        Check(keyLocation, sink.KeyFormat, isBare: sink.KeyFormat != "PROTOBUF", sink.Keys);
+        CheckColumnsMatchSchema(keyLocation, sink.KeyFormat, isBare: sink.KeyFormat != "PROTOBUF", sink.Keys);
         var valueLocation = new SchemaLocation(registry, sink.Topic, IsKey: false, sink.ValueSchema);
-        Check(valueLocation, sink.ValueFormat, isBare: !sink.WrapsSingleValue, sink.Values);
+        CheckColumnsMatchSchema(valueLocation, sink.ValueFormat, isBare: !sink.WrapsSingleValue, sink.Values);
     }
 
-    private static void Check(SchemaLocation location, string format, bool isBare, IReadOnlyList<Column> columns)
+    private static void CheckColumnsMatchSchema(SchemaLocation location, string format, bool isBare, IReadOnlyList<Column> columns)
     {
         if (location.Settings.Id is null)
         {
             return;
         }
 
-        CheckFormat(location, format);
-        var registered = ColumnsOf(location, Find(location, format), isBare);
+        CheckFormatHasSchemas(location, format);
+        var registered = ToColumns(location, FetchSchema(location, format), isBare);
         var changed = columns.Where((column, index) => index >= registered.Count || registered[index] != column).ToList();
         if (changed.Count > 0)
         {
             throw new SqlException(
-                $"The registered {location.Part} schema has the columns [{Names(registered)}], and the statement does not have these in the same place "
-                    + $"and form: [{Names(changed)}].");
+                $"The registered {location.Part} schema has the columns [{FormatColumns(registered)}], and the statement does not have these in the same place "
+                    + $"and form: [{FormatColumns(changed)}].");
         }
     }
 
-    private static string Names(IEnumerable<Column> columns) => string.Join(", ", columns.Select(column => $"`{column.Name}` {column.Type}"));
+    private static string FormatColumns(IEnumerable<Column> columns) => string.Join(", ", columns.Select(column => $"`{column.Name}` {column.Type}"));
 
     private static bool HasSchemas(string format) => format is "AVRO" or "JSON_SR" or "PROTOBUF";
 
-    private static void CheckFormat(SchemaLocation location, string format)
+    private static void CheckFormatHasSchemas(SchemaLocation location, string format)
     {
         if (!HasSchemas(format))
         {
@@ -81,13 +81,13 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
         }
     }
 
-    private static IReadOnlyList<Column> Infer(
+    private static IReadOnlyList<Column> InferColumns(
         SchemaLocation location, string format, bool isBare, bool hasColumns, Dictionary<string, object?> properties)
     {
         var part = location.Part.ToUpperInvariant();
         if (location.Settings.Id is not null)
         {
-            CheckFormat(location, format);
+            CheckFormatHasSchemas(location, format);
             if (hasColumns)
             {
                 throw new SqlException($"{part}_SCHEMA_ID brings its own columns. Remove either it or the statement's columns.");
@@ -98,7 +98,7 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
             return [];
         }
 
-        var registered = Find(location, format);
+        var registered = FetchSchema(location, format);
         if (location.Settings.Name is null && registered is ProtobufSchema { MessageNames: { Count: > 1 } names })
         {
             throw new SqlException(
@@ -110,7 +110,7 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
             properties.TryAdd($"{part}_SCHEMA_FULL_NAME", registered.Name);
         }
 
-        var columns = ColumnsOf(location, registered, isBare);
+        var columns = ToColumns(location, registered, isBare);
         if (location.IsKey && columns.Count != 1)
         {
             throw new SqlException(
@@ -121,12 +121,12 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
         return columns;
     }
 
-    private static ParsedSchema Find(SchemaLocation location, string format)
+    private static ParsedSchema FetchSchema(SchemaLocation location, string format)
     {
         RegisteredSchema registered;
         try
         {
-            var registry = location.Required(format);
+            var registry = location.RequireRegistry(format);
             if (location.Settings.Id is { } id)
             {
                 registered = SchemaLocation.Wait(registry.GetAsync(id));
@@ -152,7 +152,7 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
             throw new SqlException($"The {location.Part} schema of the topic {location.Topic} cannot be fetched from the registry: {e.Message}", e);
         }
 
-        var expected = SchemaBasedFormat.FormatOf(format);
+        var expected = SchemaBasedFormat.ToSchemaFormat(format);
         var actual = registered.Schema.Format;
         if (actual != expected)
         {
@@ -166,13 +166,13 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
     }
 
     /// <param name="isBare">Whether the data is the value of a single column.</param>
-    private static IReadOnlyList<Column> ColumnsOf(SchemaLocation location, ParsedSchema schema, bool isBare)
+    private static IReadOnlyList<Column> ToColumns(SchemaLocation location, ParsedSchema schema, bool isBare)
     {
         SqlType? type;
         try
         {
-            var codec = SchemaCodec.Create(schema, SchemaBasedFormat.MessageOf(schema, location.Settings.Name));
-            type = ColumnTypeOf(codec.Type, keepsNames: location.Settings.Id is not null);
+            var codec = SchemaCodec.Create(schema, SchemaBasedFormat.GetMessageIndexes(schema, location.Settings.Name));
+            type = ToColumnType(codec.Type, keepsNames: location.Settings.Id is not null);
         }
         catch (FormatException e)
         {
@@ -204,25 +204,25 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
     /// Maps a schema's type to a column type. Field names are converted to upper case like unquoted names, unless the schema was selected by its id.
     /// </summary>
     /// <returns>Null for a type that columns do not have. Fields of such types are left out.</returns>
-    public static SqlType? ColumnTypeOf(SqlType type, bool keepsNames)
+    public static SqlType? ToColumnType(SqlType type, bool keepsNames)
     {
         switch (type)
         {
             case FloatType:
                 return SqlType.Double;
             case ArrayType array:
-                var itemType = ColumnTypeOf(array.Item, keepsNames);
+                var itemType = ToColumnType(array.Item, keepsNames);
                 return itemType is null ? null : new ArrayType(itemType);
             case MapType map when !IsSupportedMapKey(map.Key):
                 return null;
             case MapType map:
-                var valueType = ColumnTypeOf(map.Value, keepsNames);
+                var valueType = ToColumnType(map.Value, keepsNames);
                 return valueType is null ? null : new MapType(SqlType.String, valueType);
             case StructType structType:
                 var fields = new List<(string Name, SqlType Type)>();
                 foreach (var field in structType.Fields)
                 {
-                    if (ColumnTypeOf(field.Type, keepsNames) is { } fieldType)
+                    if (ToColumnType(field.Type, keepsNames) is { } fieldType)
                     {
                         var name = keepsNames ? field.Name : field.Name.ToUpperInvariant();
                         fields.Add((name, fieldType));

@@ -8,9 +8,9 @@ internal static class Conversion
     /// <exception cref="FormatException">There is no conversion between the types.</exception>
     public static Func<object, object?> Find(SqlType from, SqlType to) => (from, to) switch
     {
-        (StructType source, StructType target) => OfStructs(source, target),
-        (ArrayType source, ArrayType target) => OfArrays(Find(source.Item, target.Item)),
-        (MapType source, MapType target) => OfMaps(Find(source.Key, target.Key), Find(source.Value, target.Value)),
+        (StructType source, StructType target) => CreateStructConverter(source, target),
+        (ArrayType source, ArrayType target) => CreateArrayConverter(Find(source.Item, target.Item)),
+        (MapType source, MapType target) => CreateMapConverter(Find(source.Key, target.Key), Find(source.Value, target.Value)),
         (DecimalType, DecimalType digits) => value => Decimals.Fit(value, digits),
         // A column may have been declared before the schema said that its bytes are a decimal.
         (DecimalType digits, _) when to == SqlType.Bytes => value => Decimals.Unscaled(value, digits.Scale).ToByteArray(isBigEndian: true),
@@ -21,7 +21,7 @@ internal static class Conversion
         _ when to == SqlType.String && (IsInt(from) || IsLong(from)) =>
             value => Convert.ToString(value, System.Globalization.CultureInfo.InvariantCulture),
         _ when to == SqlType.String && (from == SqlType.Double || from == SqlType.Boolean) => value => Values.TextOf(value, from),
-        (FloatType, _) when to == SqlType.String => value => SqlJsonCodec.TextOf((float)value),
+        (FloatType, _) when to == SqlType.String => value => SqlJsonCodec.FormatFloat((float)value),
         _ => throw new FormatException($"A value of type {from} cannot be read as {to}."),
     };
 
@@ -34,16 +34,16 @@ internal static class Conversion
                 var fields = new List<FieldConversion>();
                 foreach (var (name, type) in target.Fields)
                 {
-                    var index = ColumnOf(source, target, name);
+                    var index = FindColumnIndex(source, target, name);
                     var convert = index >= 0 ? ToSchema(source.Fields[index].Type, type) : null;
                     fields.Add(new FieldConversion(name, type, index, convert));
                 }
 
                 return CreateFieldsConverter([.. fields]);
             case (ArrayType source, ArrayType target):
-                return OfArrays(ToSchema(source.Item, target.Item));
+                return CreateArrayConverter(ToSchema(source.Item, target.Item));
             case (MapType source, MapType target):
-                return OfMaps(Casts.Find(source.Key, target.Key, isExact: true)!, ToSchema(source.Value, target.Value));
+                return CreateMapConverter(Casts.Find(source.Key, target.Key, isExact: true)!, ToSchema(source.Value, target.Value));
             case (_, FloatType):
                 return value => NarrowToFloat((double)value, from);
             default:
@@ -53,7 +53,7 @@ internal static class Conversion
 
     /// <summary>The index of the column for a field of a schema: with the field's name, or else with that name in upper case.</summary>
     /// <returns>-1 if there is none.</returns>
-    public static int ColumnOf(StructType columns, StructType schema, string field)
+    public static int FindColumnIndex(StructType columns, StructType schema, string field)
     {
         int IndexOf(string name) => columns.Fields.ToList().FindIndex(column => column.Name == name);
         var exactIndex = IndexOf(field);
@@ -89,7 +89,7 @@ internal static class Conversion
 
     private static bool IsLong(SqlType type) => type == SqlType.Bigint || type == SqlType.Timestamp;
 
-    private static Func<object, object?> OfArrays(Func<object, object?> convertItem) => value =>
+    private static Func<object, object?> CreateArrayConverter(Func<object, object?> convertItem) => value =>
     {
         var items = new List<object?>();
         foreach (var entry in (IList)value)
@@ -100,7 +100,7 @@ internal static class Conversion
         return items;
     };
 
-    private static Func<object, object?> OfMaps(Func<object, object?> convertKey, Func<object, object?> convertValue) => value =>
+    private static Func<object, object?> CreateMapConverter(Func<object, object?> convertKey, Func<object, object?> convertValue) => value =>
     {
         var entries = new Dictionary<object, object?>();
         foreach (var (name, entry) in (IDictionary<object, object?>)value)
@@ -114,7 +114,7 @@ internal static class Conversion
     /// <summary>
     /// Matches fields by name. An upper-case column also matches a field that differs only in case. A field that the source lacks is null.
     /// </summary>
-    private static Func<object, object?> OfStructs(StructType source, StructType target)
+    private static Func<object, object?> CreateStructConverter(StructType source, StructType target)
     {
         var targetNames = target.Fields.Select(field => field.Name).ToHashSet();
         string ToTargetName(string name) => targetNames.Contains(name) ? name : name.ToUpperInvariant();

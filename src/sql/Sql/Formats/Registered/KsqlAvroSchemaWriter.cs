@@ -15,7 +15,7 @@ internal static class KsqlAvroSchemaWriter
     public const string ValueName = $"{Namespace}.KsqlDataSourceSchema";
 
     /// <summary>The name of the record that holds a source's key. For RED_WIDGETS it is RedWidgetsKey.</summary>
-    public static string KeyNameOf(string source)
+    public static string GetKeyRecordName(string source)
     {
         var words = source.Split('_', StringSplitOptions.RemoveEmptyEntries);
         var capitalized = words.Select(word => char.ToUpperInvariant(word[0]) + word[1..].ToLowerInvariant());
@@ -75,7 +75,7 @@ internal static class KsqlAvroSchemaWriter
                 WriteLogicalType(json, ConnectNames.Decimal, "decimal", isRoot, decimalType);
                 break;
             default:
-                json.WriteString("type", NameOf(type));
+                json.WriteString("type", GetPrimitiveName(type));
                 if (type == SqlType.Date)
                 {
                     WriteLogicalType(json, ConnectNames.Date, "date", isRoot);
@@ -128,7 +128,7 @@ internal static class KsqlAvroSchemaWriter
         json.WriteString("logicalType", logicalType);
     }
 
-    private static string NameOf(SqlType type) => type switch
+    private static string GetPrimitiveName(SqlType type) => type switch
     {
         _ when type == SqlType.Boolean => "boolean",
         _ when type == SqlType.Integer || type == SqlType.Date || type == SqlType.Time => "int",

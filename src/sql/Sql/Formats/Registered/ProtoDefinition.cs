@@ -11,33 +11,33 @@ internal sealed class ProtoDefinition(string? nulls)
     private const string DefaultName = "ConnectDefault";
 
     private readonly SortedSet<string> _imports = new(StringComparer.Ordinal);
-    private int _unnamed;
+    private int _generatedNameCount;
 
     /// <param name="name">The name of the message, with its package; null for the default name.</param>
     /// <exception cref="SqlException">Protobuf cannot hold a column.</exception>
     public string Write(StructType row, string? name)
     {
-        var fullName = name is null || name.StartsWith(DefaultName, StringComparison.Ordinal) ? NextName() : name;
+        var fullName = name is null || name.StartsWith(DefaultName, StringComparison.Ordinal) ? GenerateMessageName() : name;
         var dot = fullName.LastIndexOf('.');
         foreach (var part in fullName.Split('.'))
         {
             CheckName(part);
         }
 
-        var message = MessageOf(fullName[(dot + 1)..], row.Fields);
+        var message = FormatMessage(fullName[(dot + 1)..], row.Fields);
         var package = dot < 0 ? "" : $"package {fullName[..dot]};\n";
         var imports = string.Concat(_imports.Select(import => $"import \"{import}\";\n"));
         return "syntax = \"proto3\";\n" + package + imports + message;
     }
 
-    private string NextName()
+    private string GenerateMessageName()
     {
-        _unnamed++;
-        return DefaultName + _unnamed.ToString(CultureInfo.InvariantCulture);
+        _generatedNameCount++;
+        return DefaultName + _generatedNameCount.ToString(CultureInfo.InvariantCulture);
     }
 
     /// <summary>Writes a message. The nested messages that its fields need follow the fields.</summary>
-    private string MessageOf(string name, IReadOnlyList<(string Name, SqlType Type)> fields)
+    private string FormatMessage(string name, IReadOnlyList<(string Name, SqlType Type)> fields)
     {
         var declarations = new StringBuilder();
         var nestedMessages = new StringBuilder();
@@ -54,8 +54,8 @@ internal sealed class ProtoDefinition(string? nulls)
                 _ when nulls == "OPTIONAL" => ("optional ", type),
                 _ => ("", type),
             };
-            var typeName = TypeOf(item, isItem: type is ArrayType, nestedMessages);
-            declarations.Append(CultureInfo.InvariantCulture, $"{label}{typeName} {field} = {i + 1}{OptionsOf(item)};\n");
+            var typeName = DeclareType(item, isItem: type is ArrayType, nestedMessages);
+            declarations.Append(CultureInfo.InvariantCulture, $"{label}{typeName} {field} = {i + 1}{FormatFieldOptions(item)};\n");
         }
 
         return $"message {name} {{\n{declarations}{nestedMessages}}}\n";
@@ -72,7 +72,7 @@ internal sealed class ProtoDefinition(string? nulls)
         }
     }
 
-    private static string OptionsOf(SqlType type)
+    private static string FormatFieldOptions(SqlType type)
     {
         if (type is not DecimalType decimalType)
         {
@@ -88,17 +88,17 @@ internal sealed class ProtoDefinition(string? nulls)
     }
 
     /// <summary>Returns the Protobuf name of a type, and adds the nested message or import that it needs.</summary>
-    private string TypeOf(SqlType type, bool isItem, StringBuilder nestedMessages)
+    private string DeclareType(SqlType type, bool isItem, StringBuilder nestedMessages)
     {
         switch (type)
         {
             case StructType row:
-                var name = NextName();
-                nestedMessages.Append(MessageOf(name, row.Fields));
+                var name = GenerateMessageName();
+                nestedMessages.Append(FormatMessage(name, row.Fields));
                 return name;
             case MapType map:
-                var entry = NextName() + ProtoNames.Entry;
-                nestedMessages.Append(MessageOf(entry, [("key", map.Key), ("value", map.Value)]));
+                var entry = GenerateMessageName() + ProtoNames.Entry;
+                nestedMessages.Append(FormatMessage(entry, [("key", map.Key), ("value", map.Value)]));
                 return entry;
             case DecimalType:
                 return ImportType("confluent/type/decimal.proto", ProtoNames.Decimal);

@@ -12,29 +12,29 @@ namespace Milena.Sql.Formats;
 /// </summary>
 internal sealed class SchemaBasedFormat : RowFormat
 {
-    private readonly string _name;
-    private readonly SchemaLocation _place;
+    private readonly string _formatName;
+    private readonly SchemaLocation _location;
     private readonly SchemaFormat _format;
     private readonly SqlType _type;
-    private readonly ParsedSchema _own;
-    private readonly Lazy<SchemaWriter> _target;
-    private readonly ConcurrentDictionary<(int? Id, Guid? Guid, string Message), SchemaReader> _origins = [];
+    private readonly ParsedSchema _derivedSchema;
+    private readonly Lazy<SchemaWriter> _writer;
+    private readonly ConcurrentDictionary<(int? Id, Guid? Guid, string Message), SchemaReader> _readers = [];
 
     /// <exception cref="SqlException">The format cannot hold the columns, or there is no registry.</exception>
     public SchemaBasedFormat(string name, IReadOnlyList<Column> columns, bool isWrapped, SchemaLocation place)
         : base(columns)
     {
-        _name = name;
-        _place = place;
-        if (IsRegistered)
+        _formatName = name;
+        _location = place;
+        if (UsesRegistry)
         {
-            place.Required(name);
+            place.RequireRegistry(name);
         }
 
-        _format = FormatOf(name);
+        _format = ToSchemaFormat(name);
         IsBare = columns.Count == 1 && !isWrapped && CanWriteUnwrapped(name, columns[0].Type);
         _type = IsBare ? columns[0].Type : new StructType([.. columns.Select(column => (column.Name, column.Type))]);
-        CheckMaps(_type, _format switch
+        CheckMapKeysAreStrings(_type, _format switch
         {
             SchemaFormat.Avro => "A MAP in Avro needs keys of the type STRING",
             SchemaFormat.Json => "A MAP in JSON needs keys of the type STRING",
@@ -42,7 +42,7 @@ internal sealed class SchemaBasedFormat : RowFormat
         });
         try
         {
-            _own = ParsedSchema.Parse(_format, Define());
+            _derivedSchema = ParsedSchema.Parse(_format, GenerateSchemaText());
         }
         catch (InvalidSchemaException e)
         {
@@ -50,15 +50,15 @@ internal sealed class SchemaBasedFormat : RowFormat
         }
 
         // PublicationOnly does not cache exceptions: a registry that fails once may respond the next time.
-        _target = new Lazy<SchemaWriter>(CreateTarget, LazyThreadSafetyMode.PublicationOnly);
+        _writer = new Lazy<SchemaWriter>(ResolveWriter, LazyThreadSafetyMode.PublicationOnly);
     }
 
     public override bool IsBare { get; }
 
-    private bool IsRegistered => _name != "PROTOBUF_NOSR";
+    private bool UsesRegistry => _formatName != "PROTOBUF_NOSR";
 
     /// <summary>The schema format for a format name in a statement.</summary>
-    public static SchemaFormat FormatOf(string name) => name switch
+    public static SchemaFormat ToSchemaFormat(string name) => name switch
     {
         "AVRO" => SchemaFormat.Avro,
         "JSON_SR" => SchemaFormat.Json,
@@ -70,15 +70,15 @@ internal sealed class SchemaBasedFormat : RowFormat
     /// <exception cref="SqlException">The registry refuses it.</exception>
     public void Register(bool onlyFirst)
     {
-        if (!IsRegistered)
+        if (!UsesRegistry)
         {
             return;
         }
 
         try
         {
-            var newest = _place.FindVersion();
-            if (_place.Settings.Id is { } id)
+            var newest = _location.FindVersion();
+            if (_location.Settings.Id is { } id)
             {
                 if (newest?.Id != id)
                 {
@@ -87,7 +87,7 @@ internal sealed class SchemaBasedFormat : RowFormat
             }
             else if (!onlyFirst || newest is null)
             {
-                RegisterSchema(_own);
+                RegisterSchema(_derivedSchema);
             }
         }
         catch (RegistryException e)
@@ -100,26 +100,26 @@ internal sealed class SchemaBasedFormat : RowFormat
     /// <exception cref="SqlException">The registry request fails.</exception>
     public int? FindForeignVersion()
     {
-        if (!IsRegistered || _place.Settings.Id is not null)
+        if (!UsesRegistry || _location.Settings.Id is not null)
         {
             return null;
         }
 
         try
         {
-            var newest = _place.FindVersion();
-            return newest?.Schema.CanonicalText == _own.CanonicalText ? null : newest?.Version;
+            var newest = _location.FindVersion();
+            return newest?.Schema.CanonicalText == _derivedSchema.CanonicalText ? null : newest?.Version;
         }
         catch (RegistryException e)
         {
-            throw new SqlException($"The {_place.Part} schema of the topic {_place.Topic} cannot be fetched from the registry: {e.Message}", e);
+            throw new SqlException($"The {_location.Part} schema of the topic {_location.Topic} cannot be fetched from the registry: {e.Message}", e);
         }
     }
 
     public override void Write(object?[] value, IBufferWriter<byte> destination)
     {
         var data = IsBare ? value[0] : value;
-        var writer = _target.Value;
+        var writer = _writer.Value;
         var converted = data is null ? null : writer.Convert(data);
         writer.Write(converted, destination);
     }
@@ -131,7 +131,7 @@ internal sealed class SchemaBasedFormat : RowFormat
             return [];
         }
 
-        var reader = FindOrigin(bytes, out var frameLength);
+        var reader = GetOrCreateReader(bytes, out var frameLength);
         var data = reader.Read(bytes[frameLength..]);
         var value = data is null ? null : reader.Convert.Value(data);
         if (IsBare)
@@ -144,16 +144,16 @@ internal sealed class SchemaBasedFormat : RowFormat
 
     /// <summary>Writes as other programs do: with the newest schema of the topic.</summary>
     /// <param name="valueOf">Makes the value for the schema's own type.</param>
-    public void WriteAsOthers(Func<SqlType, object?> valueOf, IBufferWriter<byte> destination)
+    public void WriteWithNewestSchema(Func<SqlType, object?> valueOf, IBufferWriter<byte> destination)
     {
-        var writer = IsRegistered && _place.FindVersion() is { } newest ? TargetOf(newest) : _target.Value;
+        var writer = UsesRegistry && _location.FindVersion() is { } newest ? CreateWriter(newest) : _writer.Value;
         writer.Write(valueOf(writer.Codec.Type), destination);
     }
 
     /// <summary>Reads as other programs do: without regard to columns.</summary>
-    public (object? Value, SqlType Type) ReadAsOthers(ReadOnlySpan<byte> bytes)
+    public (object? Value, SqlType Type) ReadWithWriterSchema(ReadOnlySpan<byte> bytes)
     {
-        var reader = FindOrigin(bytes, out var frameLength);
+        var reader = GetOrCreateReader(bytes, out var frameLength);
         return (reader.Read(bytes[frameLength..]), reader.Codec.Type);
     }
 
@@ -164,42 +164,42 @@ internal sealed class SchemaBasedFormat : RowFormat
         _ => false,
     };
 
-    private RegisteredSchema FetchSchema(int id) => SchemaLocation.Wait(_place.Registry!.GetAsync(id));
+    private RegisteredSchema FetchSchema(int id) => SchemaLocation.Wait(_location.Registry!.GetAsync(id));
 
-    private RegisteredSchema FetchSchema(Guid guid) => SchemaLocation.Wait(_place.Registry!.GetAsync(guid));
+    private RegisteredSchema FetchSchema(Guid guid) => SchemaLocation.Wait(_location.Registry!.GetAsync(guid));
 
     private RegisteredSchema RegisterSchema(ParsedSchema schema)
     {
         var definition = new SchemaDefinition(_format, schema.CanonicalText);
-        return SchemaLocation.Wait(_place.Registry!.RegisterAsync(_place.Subject, definition));
+        return SchemaLocation.Wait(_location.Registry!.RegisterAsync(_location.Subject, definition));
     }
 
-    private string Define() => _format switch
+    private string GenerateSchemaText() => _format switch
     {
-        SchemaFormat.Avro => KsqlAvroSchemaWriter.Write(_type, _place.Settings.Name ?? KsqlAvroSchemaWriter.ValueName),
+        SchemaFormat.Avro => KsqlAvroSchemaWriter.Write(_type, _location.Settings.Name ?? KsqlAvroSchemaWriter.ValueName),
         SchemaFormat.Json => KsqlJsonSchemaWriter.Write(_type, isRow: !IsBare),
-        _ => new ProtoDefinition(_place.Settings.Nulls).Write((StructType)_type, _place.Settings.Name),
+        _ => new ProtoDefinition(_location.Settings.Nulls).Write((StructType)_type, _location.Settings.Name),
     };
 
-    private SchemaWriter CreateTarget()
+    private SchemaWriter ResolveWriter()
     {
-        if (!IsRegistered)
+        if (!UsesRegistry)
         {
-            return new SchemaWriter([], SchemaCodec.Create(_own, [0]), value => value);
+            return new SchemaWriter([], SchemaCodec.Create(_derivedSchema, [0]), value => value);
         }
 
-        if (_place.Settings.Id is { } id)
+        if (_location.Settings.Id is { } id)
         {
-            var writer = TargetOf(FetchSchema(id));
+            var writer = CreateWriter(FetchSchema(id));
             return writer with { Convert = Conversion.Find(_type, writer.Codec.Type) };
         }
 
-        if (new SubjectVersions(_place, _own, _type).FindForWriting() is not { } found)
+        if (new SubjectVersions(_location, _derivedSchema, _type).FindForWriting() is not { } found)
         {
-            return TargetOf(RegisterSchema(_own));
+            return CreateWriter(RegisterSchema(_derivedSchema));
         }
 
-        var foundWriter = TargetOf(found);
+        var foundWriter = CreateWriter(found);
         return foundWriter with
         {
             Convert = Conversion.ToSchema(_type, foundWriter.Codec.Type),
@@ -207,12 +207,12 @@ internal sealed class SchemaBasedFormat : RowFormat
         };
     }
 
-    private SchemaWriter TargetOf(RegisteredSchema registered)
+    private SchemaWriter CreateWriter(RegisteredSchema registered)
     {
-        var message = MessageOf(registered.Schema, _place.Settings.Name);
+        var message = GetMessageIndexes(registered.Schema, _location.Settings.Name);
         var frame = new ArrayBufferWriter<byte>();
         SchemaFrame.OfId(registered.Id, message).Write(frame);
-        var codec = SchemaCodec.Create(registered.Schema, message, padsDecimals: !_place.IsKey);
+        var codec = SchemaCodec.Create(registered.Schema, message, padsDecimals: !_location.IsKey);
         return new SchemaWriter(frame.WrittenSpan.ToArray(), codec, value => value)
         {
             Rules = DataRules.Of(registered, RuleMode.Write),
@@ -221,7 +221,7 @@ internal sealed class SchemaBasedFormat : RowFormat
     }
 
     /// <summary>The indexes of the Protobuf message with this name, or else of the first message.</summary>
-    public static IReadOnlyList<int> MessageOf(ParsedSchema schema, string? name)
+    public static IReadOnlyList<int> GetMessageIndexes(ParsedSchema schema, string? name)
     {
         if (schema is not ProtobufSchema file)
         {
@@ -233,25 +233,25 @@ internal sealed class SchemaBasedFormat : RowFormat
     }
 
     /// <param name="frameLength">The length of the frame that precedes the data.</param>
-    private SchemaReader FindOrigin(ReadOnlySpan<byte> bytes, out int frameLength)
+    private SchemaReader GetOrCreateReader(ReadOnlySpan<byte> bytes, out int frameLength)
     {
         frameLength = 0;
-        if (!IsRegistered)
+        if (!UsesRegistry)
         {
-            return _origins.GetOrAdd((null, null, ""), _ => new SchemaReader(_target.Value.Codec, new(() => value => value)));
+            return _readers.GetOrAdd((null, null, ""), _ => new SchemaReader(_writer.Value.Codec, new(() => value => value)));
         }
 
         if (!SchemaFrame.TryRead(bytes, _format, out var frame, out frameLength))
         {
-            throw new FormatException($"The {_place.Part} does not begin with the id of a schema, as data in the format {_name} does.");
+            throw new FormatException($"The {_location.Part} does not begin with the id of a schema, as data in the format {_formatName} does.");
         }
 
         var message = frame!.MessageIndexes is [] or [0] ? "" : string.Join(',', frame.MessageIndexes);
         var key = (frame.Id, frame.Guid, message);
-        if (!_origins.TryGetValue(key, out var reader))
+        if (!_readers.TryGetValue(key, out var reader))
         {
             reader = CreateReader(frame);
-            _origins[key] = reader;
+            _readers[key] = reader;
         }
 
         return reader;
@@ -263,7 +263,7 @@ internal sealed class SchemaBasedFormat : RowFormat
         if (registered.Schema.Format != _format)
         {
             throw new FormatException(
-                $"The schema {registered.Id} is one of {registered.Schema.Format}, and the format is {_name}.");
+                $"The schema {registered.Id} is one of {registered.Schema.Format}, and the format is {_formatName}.");
         }
 
         var codec = SchemaCodec.Create(registered.Schema, frame.MessageIndexes);

@@ -28,7 +28,7 @@ internal abstract class SchemaCodec(SqlType type)
         return new BinaryCodec(ValueCodec.Create(schema, messageIndexes, SqlForm.Instance));
     }
 
-    private sealed class BinaryCodec(ValueCodec codec) : SchemaCodec(SqlForm.TypeOf(codec.Type))
+    private sealed class BinaryCodec(ValueCodec codec) : SchemaCodec(SqlForm.ToSqlType(codec.Type))
     {
         public override void Write(object? value, IBufferWriter<byte> destination) => codec.Write(value, destination);
 

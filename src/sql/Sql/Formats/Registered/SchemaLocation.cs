@@ -28,16 +28,16 @@ internal sealed record SchemaLocation(ISchemaRegistry? Registry, string Topic, b
     public string Part => IsKey ? "key" : "value";
 
     /// <exception cref="SqlException">There is no schema registry.</exception>
-    public ISchemaRegistry Required(string format) =>
+    public ISchemaRegistry RequireRegistry(string format) =>
         Registry ?? throw new SqlException($"The format {format} needs a schema registry, and there is none.");
 
     /// <param name="version">Null for the newest.</param>
     /// <returns>Null if the subject has no such version.</returns>
-    public RegisteredSchema? FindVersion(int? version = null) => OrNull(() => Registry!.GetVersionAsync(Subject, version));
+    public RegisteredSchema? FindVersion(int? version = null) => FetchIfExists(() => Registry!.GetVersionAsync(Subject, version));
 
     /// <summary>Whether a schema is a version of the subject.</summary>
-    public bool Has(ParsedSchema schema) =>
-        OrNull(() => Registry!.FindAsync(Subject, new SchemaDefinition(schema.Format, schema.CanonicalText))) is not null;
+    public bool HasSchema(ParsedSchema schema) =>
+        FetchIfExists(() => Registry!.FindAsync(Subject, new SchemaDefinition(schema.Format, schema.CanonicalText))) is not null;
 
     /// <summary>
     /// Blocks until the registry responds, because statements and serializers are synchronous. For known schemas it responds at once.
@@ -47,7 +47,7 @@ internal sealed record SchemaLocation(ISchemaRegistry? Registry, string Topic, b
     /// <summary>The registry's error codes are an HTTP status followed by two digits.</summary>
     public static bool IsNotFound(RegistryException error) => error.ErrorCode is >= 40400 and < 40500;
 
-    private static RegisteredSchema? OrNull(Func<ValueTask<RegisteredSchema>> find)
+    private static RegisteredSchema? FetchIfExists(Func<ValueTask<RegisteredSchema>> find)
     {
         try
         {

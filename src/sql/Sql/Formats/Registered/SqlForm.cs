@@ -8,15 +8,15 @@ namespace Milena.Sql.Formats;
 internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
 {
     /// <summary>A generous bound for an unscaled decimal, because each byte holds more than two digits.</summary>
-    private const int MaxBytes = Decimals.MaxDigits;
+    private const int MaxDecimalBytes = Decimals.MaxDigits;
 
     public static SqlForm Instance { get; } = new();
 
-    public static SqlType TypeOf(DataType type) => TypeOf(type, new(ReferenceEqualityComparer.Instance));
+    public static SqlType ToSqlType(DataType type) => ToSqlType(type, new(ReferenceEqualityComparer.Instance));
 
     /// <summary>The position of the alternative that a union has; -1 if it has none.</summary>
     /// <exception cref="FormatException">It has several, of which only one could be written.</exception>
-    public static int ChosenOf(object?[] choice)
+    public static int FindChosenIndex(object?[] choice)
     {
         var chosen = Array.FindIndex(choice, item => item is not null);
         if (chosen != Array.FindLastIndex(choice, item => item is not null))
@@ -36,10 +36,10 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
     {
         if (scale is not { } valueScale)
         {
-            return DecimalOf(unscaled, type.Scale);
+            return DecodeDecimal(unscaled, type.Scale);
         }
 
-        return Decimals.Fit(DecimalOf(unscaled, valueScale), new DecimalType(type.Precision, type.Scale));
+        return Decimals.Fit(DecodeDecimal(unscaled, valueScale), new DecimalType(type.Precision, type.Scale));
     }
 
     public override bool IsStruct(object value) => value is object?[];
@@ -47,7 +47,7 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
     public override bool TryGetField(DataType type, object value, int position, out object? field)
     {
         var fields = (object?[])value;
-        var isUnchosenAlternative = type.Kind == DataKind.Choice && ChosenOf(fields) != position;
+        var isUnchosenAlternative = type.Kind == DataKind.Choice && FindChosenIndex(fields) != position;
         field = isUnchosenAlternative ? null : fields[position];
         return field is not null || type.Fields[position].Type.Default is null;
     }
@@ -61,7 +61,7 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
             return false;
         }
 
-        var position = ChosenOf(choice);
+        var position = FindChosenIndex(choice);
         if (position >= 0)
         {
             name = type.Fields[position].Name;
@@ -91,7 +91,7 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
     public override string Describe(object value) => Convert.ToString(value, CultureInfo.InvariantCulture)!;
 
     /// <param name="structs">The structs that are known. Without them, a struct that contains another twice would double the work.</param>
-    private static SqlType TypeOf(DataType type, Dictionary<IReadOnlyList<DataField>, StructType> structs) => type.Kind switch
+    private static SqlType ToSqlType(DataType type, Dictionary<IReadOnlyList<DataField>, StructType> structs) => type.Kind switch
     {
         DataKind.Boolean => SqlType.Boolean,
         DataKind.Int8 or DataKind.Int16 or DataKind.Int32 => SqlType.Integer,
@@ -104,8 +104,8 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
         DataKind.Date => SqlType.Date,
         DataKind.Time => SqlType.Time,
         DataKind.Timestamp => SqlType.Timestamp,
-        DataKind.List => new ArrayType(TypeOf(type.Item!, structs)),
-        DataKind.Map => new MapType(TypeOf(type.Key!, structs), TypeOf(type.Item!, structs)),
+        DataKind.List => new ArrayType(ToSqlType(type.Item!, structs)),
+        DataKind.Map => new MapType(ToSqlType(type.Key!, structs), ToSqlType(type.Item!, structs)),
         _ => GetOrCreateStruct(type, structs),
     };
 
@@ -119,7 +119,7 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
         var fields = new List<(string Name, SqlType Type)>();
         foreach (var field in type.Fields)
         {
-            fields.Add((field.Name, TypeOf(field.Type, structs)));
+            fields.Add((field.Name, ToSqlType(field.Type, structs)));
         }
 
         structType = new StructType([.. fields]);
@@ -128,9 +128,9 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
     }
 
     /// <exception cref="FormatException">The number has more digits than a DECIMAL holds here.</exception>
-    private static object DecimalOf(ReadOnlySpan<byte> bytes, int scale)
+    private static object DecodeDecimal(ReadOnlySpan<byte> bytes, int scale)
     {
-        if (bytes.Length >= MaxBytes || scale is < -Decimals.MaxDigits or > Decimals.MaxDigits)
+        if (bytes.Length >= MaxDecimalBytes || scale is < -Decimals.MaxDigits or > Decimals.MaxDigits)
         {
             throw new FormatException($"A decimal of {bytes.Length} bytes with {scale} decimals has too many digits.");
         }

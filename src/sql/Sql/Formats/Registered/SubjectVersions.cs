@@ -25,17 +25,17 @@ internal sealed class SubjectVersions(SchemaLocation location, ParsedSchema deri
         }
 
         var hasRules = DataRules.Of(newest, RuleMode.Write) is not null;
-        if (hasRules && TypeOf(newest.Schema) is { } type && Holds(type, columns))
+        if (hasRules && FindSqlType(newest.Schema) is { } type && CanHoldColumns(type, columns))
         {
             return newest;
         }
 
         if (newest.Rules is { Encrypts: true })
         {
-            throw Bypasses(newest);
+            throw CreateRulesBypassError(newest);
         }
 
-        var newestMatches = Yields(newest);
+        var newestMatches = InfersSameColumns(newest);
         if (newest.Schema.CanonicalText == derivedSchema.CanonicalText)
         {
             return null;
@@ -43,7 +43,7 @@ internal sealed class SubjectVersions(SchemaLocation location, ParsedSchema deri
 
         // The schema id is part of a key's bytes, which decide its partition and its row. So keys stay with their first schema.
         var prefersDerivedSchema = location.IsKey || !newestMatches;
-        if (prefersDerivedSchema && location.Has(derivedSchema))
+        if (prefersDerivedSchema && location.HasSchema(derivedSchema))
         {
             return null;
         }
@@ -51,7 +51,7 @@ internal sealed class SubjectVersions(SchemaLocation location, ParsedSchema deri
         var found = FindMatchingVersion(newest, newestMatches);
         if (found is not null && hasRules)
         {
-            throw Bypasses(newest);
+            throw CreateRulesBypassError(newest);
         }
 
         return found;
@@ -63,36 +63,36 @@ internal sealed class SubjectVersions(SchemaLocation location, ParsedSchema deri
         if (location.Settings.Version is { } version && version != newest.Version)
         {
             var original = location.FindVersion(version);
-            if (original is not null && Yields(original))
+            if (original is not null && InfersSameColumns(original))
             {
                 return original;
             }
         }
 
-        return newestMatches ? newest : OlderThan(newest).FirstOrDefault(Yields);
+        return newestMatches ? newest : FetchOlderVersions(newest).FirstOrDefault(InfersSameColumns);
     }
 
     /// <summary>Whether a schema has a field of the same type for each column.</summary>
-    private static bool Holds(SqlType schema, SqlType column) => (schema, column) switch
+    private static bool CanHoldColumns(SqlType schema, SqlType column) => (schema, column) switch
     {
         (StructType fields, StructType row) => CanHoldFields(fields, row),
-        (ArrayType list, ArrayType array) => Holds(list.Item, array.Item),
-        (MapType entries, MapType map) => ColumnInference.ColumnTypeOf(entries, keepsNames: true) is not null && Holds(entries.Value, map.Value),
-        _ => ColumnInference.ColumnTypeOf(schema, keepsNames: true) == column,
+        (ArrayType list, ArrayType array) => CanHoldColumns(list.Item, array.Item),
+        (MapType entries, MapType map) => ColumnInference.ToColumnType(entries, keepsNames: true) is not null && CanHoldColumns(entries.Value, map.Value),
+        _ => ColumnInference.ToColumnType(schema, keepsNames: true) == column,
     };
 
     private static bool CanHoldFields(StructType schema, StructType row)
     {
         var matched = schema.Fields
-            .Select(field => (field.Type, Index: Conversion.ColumnOf(row, schema, field.Name)))
+            .Select(field => (field.Type, Index: Conversion.FindColumnIndex(row, schema, field.Name)))
             .Where(field => field.Index >= 0)
             .ToList();
         var columnIndexes = matched.Select(field => field.Index).Order();
         var matchesEachColumnOnce = columnIndexes.SequenceEqual(Enumerable.Range(0, row.Fields.Count));
-        return matchesEachColumnOnce && matched.TrueForAll(field => Holds(field.Type, row.Fields[field.Index].Type));
+        return matchesEachColumnOnce && matched.TrueForAll(field => CanHoldColumns(field.Type, row.Fields[field.Index].Type));
     }
 
-    private IEnumerable<RegisteredSchema> OlderThan(RegisteredSchema newest)
+    private IEnumerable<RegisteredSchema> FetchOlderVersions(RegisteredSchema newest)
     {
         var newestVersion = newest.Version ?? 1;
         var count = Math.Clamp(newestVersion - 1, 0, MaxOlderVersions);
@@ -102,11 +102,11 @@ internal sealed class SubjectVersions(SchemaLocation location, ParsedSchema deri
     }
 
     /// <summary>Whether a statement without columns would take exactly these columns from a version.</summary>
-    private bool Yields(RegisteredSchema version) =>
-        IsAllowed(version.Schema) && TypeOf(version.Schema) is { } type && ColumnInference.ColumnTypeOf(type, keepsNames: false) == columns;
+    private bool InfersSameColumns(RegisteredSchema version) =>
+        IsAllowedBySettings(version.Schema) && FindSqlType(version.Schema) is { } type && ColumnInference.ToColumnType(type, keepsNames: false) == columns;
 
     /// <summary>Whether the statement's properties do not ask for another schema.</summary>
-    private bool IsAllowed(ParsedSchema schema) => location.Settings switch
+    private bool IsAllowedBySettings(ParsedSchema schema) => location.Settings switch
     {
         { Nulls: not null } => false,
         { Name: { } name } when schema is ProtobufSchema file => file.MessageNames.Contains(name),
@@ -115,7 +115,7 @@ internal sealed class SubjectVersions(SchemaLocation location, ParsedSchema deri
     };
 
     /// <returns>Null for a schema of another format, or one that SQL has no types for.</returns>
-    private SqlType? TypeOf(ParsedSchema schema)
+    private SqlType? FindSqlType(ParsedSchema schema)
     {
         if (schema.Format != derivedSchema.Format)
         {
@@ -124,7 +124,7 @@ internal sealed class SubjectVersions(SchemaLocation location, ParsedSchema deri
 
         try
         {
-            return SchemaCodec.Create(schema, SchemaBasedFormat.MessageOf(schema, location.Settings.Name)).Type;
+            return SchemaCodec.Create(schema, SchemaBasedFormat.GetMessageIndexes(schema, location.Settings.Name)).Type;
         }
         catch (FormatException)
         {
@@ -132,7 +132,7 @@ internal sealed class SubjectVersions(SchemaLocation location, ParsedSchema deri
         }
     }
 
-    private SqlException Bypasses(RegisteredSchema newest) => new(
+    private SqlException CreateRulesBypassError(RegisteredSchema newest) => new(
         $"Version {newest.Version} of the subject {location.Subject} has rules, and lacks a field for some column. Another schema would bypass the "
             + "rules. Create the stream or table again without columns, so that it takes them from that version.");
 }

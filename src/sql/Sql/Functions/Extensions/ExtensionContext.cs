@@ -22,14 +22,14 @@ internal sealed class ExtensionContext(string assemblyPath) : AssemblyLoadContex
             return Api;
         }
 
-        var path = _resolver.ResolveAssemblyToPath(assemblyName) ?? Beside($"{assemblyName.Name}.dll");
+        var path = _resolver.ResolveAssemblyToPath(assemblyName) ?? FindInExtensionFolder($"{assemblyName.Name}.dll");
         return path is null ? null : LoadFromAssemblyPath(path);
     }
 
     protected override nint LoadUnmanagedDll(string unmanagedDllName) =>
         _resolver.ResolveUnmanagedDllToPath(unmanagedDllName) is { } path ? LoadUnmanagedDllFromPath(path) : 0;
 
-    private string? Beside(string file)
+    private string? FindInExtensionFolder(string file)
     {
         var path = Path.Combine(Path.GetDirectoryName(assemblyPath)!, file);
         return File.Exists(path) ? path : null;

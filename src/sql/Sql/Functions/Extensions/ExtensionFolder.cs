@@ -23,7 +23,7 @@ internal static class ExtensionFolder
         try
         {
             var folders = Directory.EnumerateDirectories(folder).Order(StringComparer.Ordinal).Prepend(folder);
-            var files = folders.SelectMany(FilesOf).ToList();
+            var files = folders.SelectMany(FindExtensionAssemblies).ToList();
             return files.Aggregate(catalog, (known, file) => AddAssembly(known, file, report));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -33,8 +33,8 @@ internal static class ExtensionFolder
         }
     }
 
-    private static IEnumerable<string> FilesOf(string folder) =>
-        Directory.EnumerateFiles(folder, "*.dll").Order(StringComparer.Ordinal).Where(HasFunctions);
+    private static IEnumerable<string> FindExtensionAssemblies(string folder) =>
+        Directory.EnumerateFiles(folder, "*.dll").Order(StringComparer.Ordinal).Where(ReferencesApi);
 
     private static FunctionCatalog AddAssembly(FunctionCatalog catalog, string file, Action<string, bool> report)
     {
@@ -44,7 +44,7 @@ internal static class ExtensionFolder
             var origin = ReadOrigin(assembly, file);
             var functions = new Dictionary<string, FunctionCatalog.Definition>();
             var aggregates = new Dictionary<string, AggregateDefinition>();
-            foreach (var (member, attribute) in MembersOf(assembly))
+            foreach (var (member, attribute) in FindAnnotatedMembers(assembly))
             {
                 var name = attribute.Name.ToUpperInvariant();
                 try
@@ -61,7 +61,7 @@ internal static class ExtensionFolder
                     }
                     else
                     {
-                        AddForm(functions, name, (MethodInfo)member, attribute, origin);
+                        AddFunctionOverload(functions, name, (MethodInfo)member, attribute, origin);
                     }
                 }
                 catch (Exception e) when (e is NotSupportedException or TypeLoadException or IOException)
@@ -118,7 +118,7 @@ internal static class ExtensionFolder
         };
     }
 
-    private static void AddForm(
+    private static void AddFunctionOverload(
         Dictionary<string, FunctionCatalog.Definition> functions,
         string name,
         MethodInfo method,
@@ -137,7 +137,7 @@ internal static class ExtensionFolder
         functions[name] = existing.Form(signature, call, takesNull: true);
     }
 
-    private static IEnumerable<(MemberInfo Member, SqlFunctionAttribute Function)> MembersOf(Assembly assembly) =>
+    private static IEnumerable<(MemberInfo Member, SqlFunctionAttribute Function)> FindAnnotatedMembers(Assembly assembly) =>
         from type in assembly.GetExportedTypes()
         from member in type.GetMethods(BindingFlags.Public | BindingFlags.Static | BindingFlags.Instance | BindingFlags.DeclaredOnly)
             .Prepend<MemberInfo>(type)
@@ -149,7 +149,7 @@ internal static class ExtensionFolder
     /// Whether an assembly references <c>Milena.Sql.Api</c>. It is inspected without being loaded, because the other assemblies
     /// are only dependencies.
     /// </summary>
-    private static bool HasFunctions(string file)
+    private static bool ReferencesApi(string file)
     {
         try
         {

@@ -26,7 +26,7 @@ internal static class FunctionReader
             arguments.Add(DescribeArgument(parameters[i], nullabilityContext.Create(parameters[i]), isParamsArray));
         }
 
-        var result = NetTypes.Of(method.ReturnType, method.ReturnParameter.GetCustomAttribute<SqlDecimalAttribute>());
+        var result = NetTypes.ToSqlType(method.ReturnType, method.ReturnParameter.GetCustomAttribute<SqlDecimalAttribute>());
         if (HasAnyDecimal(result) && !arguments.Exists(argument => HasAnyDecimal(argument.Type)))
         {
             throw new NotSupportedException("its result is a decimal, and needs [return: SqlDecimal(precision, scale)]");
@@ -39,7 +39,7 @@ internal static class FunctionReader
 
         var signature = new Signature(
             [.. parameters.Select(parameter => parameter.Name!)], [.. arguments.Select(argument => argument.Type)], result, isVariadic);
-        return (signature, CallOf(Compile(method), arguments, isVariadic));
+        return (signature, CreateInvoker(CompileDelegate(method), arguments, isVariadic));
     }
 
     /// <summary>Whether the type contains a decimal that takes its precision and scale from the call's arguments.</summary>
@@ -62,13 +62,13 @@ internal static class FunctionReader
         }
 
         return new Argument(
-            NetTypes.Of(type, parameter.GetCustomAttribute<SqlDecimalAttribute>()),
+            NetTypes.ToSqlType(type, parameter.GetCustomAttribute<SqlDecimalAttribute>()),
             AcceptsNull: nullability.WriteState == NullabilityState.Nullable,
-            NetTypes.Reader(type),
+            NetTypes.CreateReader(type),
             type);
     }
 
-    private static Func<object?[], SqlType, object?> CallOf(Func<object?[], object?> method, List<Argument> arguments, bool isVariadic) =>
+    private static Func<object?[], SqlType, object?> CreateInvoker(Func<object?[], object?> method, List<Argument> arguments, bool isVariadic) =>
         (values, result) =>
         {
             Argument ArgumentAt(int index) => arguments[Math.Min(index, arguments.Count - 1)];
@@ -87,7 +87,7 @@ internal static class FunctionReader
 
                 if (isVariadic)
                 {
-                    netValues = WithArray(netValues, arguments);
+                    netValues = PackParamsArray(netValues, arguments);
                 }
 
                 return NetTypes.ToSql(method(netValues), result);
@@ -100,7 +100,7 @@ internal static class FunctionReader
         };
 
     /// <summary>Collects the arguments for a <c>params</c> parameter into an array.</summary>
-    private static object?[] WithArray(object?[] values, List<Argument> arguments)
+    private static object?[] PackParamsArray(object?[] values, List<Argument> arguments)
     {
         var fixedCount = arguments.Count - 1;
         var paramsArray = Array.CreateInstance(arguments[^1].NetType, values.Length - fixedCount);
@@ -109,7 +109,7 @@ internal static class FunctionReader
     }
 
     /// <summary>Compiles a delegate, to avoid the cost of reflection for each row.</summary>
-    private static Func<object?[], object?> Compile(MethodInfo method)
+    private static Func<object?[], object?> CompileDelegate(MethodInfo method)
     {
         var arguments = Expression.Parameter(typeof(object?[]));
         var typedArguments = method.GetParameters().Select((parameter, index) =>

@@ -10,7 +10,7 @@ internal static class NetTypes
 {
     private const int MaxDepth = 20;
 
-    private static readonly Dictionary<Type, SqlType> Simple = new()
+    private static readonly Dictionary<Type, SqlType> ScalarTypes = new()
     {
         [typeof(bool)] = SqlType.Boolean,
         [typeof(int)] = SqlType.Integer,
@@ -23,15 +23,15 @@ internal static class NetTypes
         [typeof(DateTimeOffset)] = SqlType.Timestamp,
     };
 
-    private static readonly Type[] Lists =
+    private static readonly Type[] ListTypes =
         [typeof(List<>), typeof(IList<>), typeof(IReadOnlyList<>), typeof(ICollection<>), typeof(IReadOnlyCollection<>), typeof(IEnumerable<>)];
-    private static readonly Type[] Maps = [typeof(Dictionary<,>), typeof(IDictionary<,>), typeof(IReadOnlyDictionary<,>)];
-    private static readonly ConcurrentDictionary<Type, Fields> Structs = [];
+    private static readonly Type[] MapTypes = [typeof(Dictionary<,>), typeof(IDictionary<,>), typeof(IReadOnlyDictionary<,>)];
+    private static readonly ConcurrentDictionary<Type, Fields> FieldsByType = [];
 
     /// <param name="digits">The precision and scale of every decimal in the type; null for any DECIMAL.</param>
     /// <param name="depth">The nesting depth so far. It is limited because a type that contains itself would recurse forever.</param>
     /// <exception cref="NotSupportedException">SQL has no such type.</exception>
-    public static SqlType Of(Type type, SqlDecimalAttribute? digits = null, int depth = 0)
+    public static SqlType ToSqlType(Type type, SqlDecimalAttribute? digits = null, int depth = 0)
     {
         if (depth > MaxDepth)
         {
@@ -39,7 +39,7 @@ internal static class NetTypes
         }
 
         type = Nullable.GetUnderlyingType(type) ?? type;
-        if (Simple.TryGetValue(type, out var scalarType))
+        if (ScalarTypes.TryGetValue(type, out var scalarType))
         {
             return scalarType;
         }
@@ -49,63 +49,63 @@ internal static class NetTypes
             return digits is null ? new AnyType("DECIMAL") : new DecimalType(digits.Precision, digits.Scale);
         }
 
-        if (ItemOf(type) is { } itemType)
+        if (FindItemType(type) is { } itemType)
         {
-            return new ArrayType(Of(itemType, digits, depth + 1));
+            return new ArrayType(ToSqlType(itemType, digits, depth + 1));
         }
 
-        if (IsOneOf(type, Maps))
+        if (IsConstructedFrom(type, MapTypes))
         {
-            var keyType = Of(type.GenericTypeArguments[0], digits, depth + 1);
-            var valueType = Of(type.GenericTypeArguments[1], digits, depth + 1);
+            var keyType = ToSqlType(type.GenericTypeArguments[0], digits, depth + 1);
+            var valueType = ToSqlType(type.GenericTypeArguments[1], digits, depth + 1);
             return new MapType(keyType, valueType);
         }
 
         var fields = new List<(string Name, SqlType Type)>();
-        foreach (var field in FieldsOf(type).Parameters)
+        foreach (var field in GetFields(type).Parameters)
         {
             var fieldDigits = field.GetCustomAttribute<SqlDecimalAttribute>() ?? digits;
-            fields.Add((field.Name!.ToUpperInvariant(), Of(field.ParameterType, fieldDigits, depth + 1)));
+            fields.Add((field.Name!.ToUpperInvariant(), ToSqlType(field.ParameterType, fieldDigits, depth + 1)));
         }
 
         return new StructType([.. fields]);
     }
 
     /// <summary>Returns a function that converts an SQL value to the given .NET type.</summary>
-    public static Func<object?, object?> Reader(Type type)
+    public static Func<object?, object?> CreateReader(Type type)
     {
         type = Nullable.GetUnderlyingType(type) ?? type;
         if (type == typeof(DateOnly))
         {
-            return OrNull(value => DateOnly.FromDateTime(Values.DateOf((int)value)));
+            return PropagateNull(value => DateOnly.FromDateTime(Values.FromEpochDays((int)value)));
         }
 
         if (type == typeof(TimeOnly))
         {
-            return OrNull(value => new TimeOnly((int)value * TimeSpan.TicksPerMillisecond));
+            return PropagateNull(value => new TimeOnly((int)value * TimeSpan.TicksPerMillisecond));
         }
 
         if (type == typeof(DateTimeOffset))
         {
-            return OrNull(value => DateTimeOffset.FromUnixTimeMilliseconds((long)value));
+            return PropagateNull(value => DateTimeOffset.FromUnixTimeMilliseconds((long)value));
         }
 
         if (type == typeof(decimal))
         {
-            return OrNull(value => value as decimal? ?? throw new OverflowException($"{value} has more digits than the function's decimal holds."));
+            return PropagateNull(value => value as decimal? ?? throw new OverflowException($"{value} has more digits than the function's decimal holds."));
         }
 
-        if (Simple.ContainsKey(type))
+        if (ScalarTypes.ContainsKey(type))
         {
             return value => value;
         }
 
-        if (ItemOf(type) is { } itemType)
+        if (FindItemType(type) is { } itemType)
         {
             return CreateListReader(type, itemType);
         }
 
-        return IsOneOf(type, Maps) ? CreateMapReader(type) : CreateStructReader(type);
+        return IsConstructedFrom(type, MapTypes) ? CreateMapReader(type) : CreateStructReader(type);
     }
 
     /// <summary>Converts a .NET value to the given SQL type.</summary>
@@ -120,7 +120,7 @@ internal static class NetTypes
         _ when type is ArrayType array => ((IEnumerable)value).Cast<object?>().Select(item => ToSql(item, array.Item)).ToList(),
         _ when type is MapType map => ToSqlMap((IDictionary)value, map),
         _ when type is StructType fields =>
-            FieldsOf(value.GetType()).Read(value).Select((field, index) => ToSql(field, fields.Fields[index].Type)).ToArray(),
+            GetFields(value.GetType()).Read(value).Select((field, index) => ToSql(field, fields.Fields[index].Type)).ToArray(),
         _ => value,
     };
 
@@ -129,16 +129,16 @@ internal static class NetTypes
 
     private static Func<object?, object?> CreateListReader(Type type, Type itemType)
     {
-        var readItem = Reader(itemType);
+        var readItem = CreateReader(itemType);
         // An array implements all other supported list types.
         var needsList = type.IsGenericType && type.GetGenericTypeDefinition() == typeof(List<>);
-        return OrNull(value =>
+        return PropagateNull(value =>
         {
             var items = (IList)value;
             var array = Array.CreateInstance(itemType, items.Count);
             for (var i = 0; i < items.Count; i++)
             {
-                array.SetValue(readItem(items[i]) ?? NoNull(itemType), i);
+                array.SetValue(readItem(items[i]) ?? GetNullOrThrow(itemType), i);
             }
 
             return needsList ? Activator.CreateInstance(type, array)! : array;
@@ -149,15 +149,15 @@ internal static class NetTypes
     {
         var keyType = type.GenericTypeArguments[0];
         var valueType = type.GenericTypeArguments[1];
-        var readKey = Reader(keyType);
-        var readValue = Reader(valueType);
+        var readKey = CreateReader(keyType);
+        var readValue = CreateReader(valueType);
         var dictionaryType = typeof(Dictionary<,>).MakeGenericType(keyType, valueType);
-        return OrNull(entries =>
+        return PropagateNull(entries =>
         {
             var map = (IDictionary)Activator.CreateInstance(dictionaryType)!;
             foreach (var (key, value) in (IDictionary<object, object?>)entries)
             {
-                map[readKey(key)!] = readValue(value) ?? NoNull(valueType);
+                map[readKey(key)!] = readValue(value) ?? GetNullOrThrow(valueType);
             }
 
             return map;
@@ -166,25 +166,25 @@ internal static class NetTypes
 
     private static Func<object?, object?> CreateStructReader(Type type)
     {
-        var fields = FieldsOf(type);
-        var readers = Array.ConvertAll(fields.Parameters, field => Reader(field.ParameterType));
-        return OrNull(value =>
+        var fields = GetFields(type);
+        var readers = Array.ConvertAll(fields.Parameters, field => CreateReader(field.ParameterType));
+        return PropagateNull(value =>
         {
             var fieldValues = (object?[])value;
             var arguments = new object?[fieldValues.Length];
             for (var i = 0; i < arguments.Length; i++)
             {
-                arguments[i] = readers[i](fieldValues[i]) ?? NoNull(fields.Parameters[i].ParameterType);
+                arguments[i] = readers[i](fieldValues[i]) ?? GetNullOrThrow(fields.Parameters[i].ParameterType);
             }
 
             return fields.Constructor.Invoke(arguments);
         });
     }
 
-    private static Func<object?, object?> OrNull(Func<object, object> read) => value => value is null ? null : read(value);
+    private static Func<object?, object?> PropagateNull(Func<object, object> read) => value => value is null ? null : read(value);
 
     /// <exception cref="ArgumentException">The type is not nullable.</exception>
-    private static object? NoNull(Type type)
+    private static object? GetNullOrThrow(Type type)
     {
         if (type.IsValueType && Nullable.GetUnderlyingType(type) is null)
         {
@@ -194,19 +194,19 @@ internal static class NetTypes
         return null;
     }
 
-    private static Type? ItemOf(Type type)
+    private static Type? FindItemType(Type type)
     {
         if (type.IsArray)
         {
             return type.GetElementType();
         }
 
-        return IsOneOf(type, Lists) ? type.GenericTypeArguments[0] : null;
+        return IsConstructedFrom(type, ListTypes) ? type.GenericTypeArguments[0] : null;
     }
 
-    private static bool IsOneOf(Type type, Type[] definitions) => type.IsGenericType && definitions.Contains(type.GetGenericTypeDefinition());
+    private static bool IsConstructedFrom(Type type, Type[] definitions) => type.IsGenericType && definitions.Contains(type.GetGenericTypeDefinition());
 
-    private static Fields FieldsOf(Type type) => Structs.GetOrAdd(type, Fields.Of);
+    private static Fields GetFields(Type type) => FieldsByType.GetOrAdd(type, Fields.Of);
 
     /// <summary>The fields of a record or tuple. Each constructor parameter must have a property or field with the same name.</summary>
     private sealed record Fields(ConstructorInfo Constructor, ParameterInfo[] Parameters, Func<object, object?>[] Getters)
@@ -216,7 +216,7 @@ internal static class NetTypes
             var constructor = type.GetConstructors().MaxBy(info => info.GetParameters().Length);
             var isConstructible = !type.IsPrimitive && !type.IsAbstract && constructor is not null;
             var parameters = isConstructible ? constructor!.GetParameters() : [];
-            var getters = parameters.Select(parameter => Getter(type, parameter.Name!)).OfType<Func<object, object?>>().ToArray();
+            var getters = parameters.Select(parameter => FindGetter(type, parameter.Name!)).OfType<Func<object, object?>>().ToArray();
             if (parameters.Length <= 0 || getters.Length != parameters.Length)
             {
                 throw new NotSupportedException($"{type} stands for no type of SQL.");
@@ -227,7 +227,7 @@ internal static class NetTypes
 
         public IEnumerable<object?> Read(object value) => Getters.Select(getter => getter(value));
 
-        private static Func<object, object?>? Getter(Type type, string name)
+        private static Func<object, object?>? FindGetter(Type type, string name)
         {
             const BindingFlags Flags = BindingFlags.Public | BindingFlags.Instance | BindingFlags.IgnoreCase;
             if (type.GetProperty(name, Flags) is { } property)
