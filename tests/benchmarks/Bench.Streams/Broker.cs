@@ -28,18 +28,18 @@ internal sealed class Broker : IAsyncDisposable
 
     public static Broker StartMilena(string program, string folder)
     {
-        var address = FreeAddress();
+        var address = FindFreeAddress();
         return new Broker("Milena", address, Start(Path.Combine(folder, "milena.log"), program,
         [
-            "start", "--data", Path.Combine(folder, "milena"), "--listen", address, "--cluster-listen", FreeAddress(),
-            "--quorum-listen", FreeAddress(), "--roles", "broker", "--set", NoRebalanceDelay,
+            "start", "--data", Path.Combine(folder, "milena"), "--listen", address, "--cluster-listen", FindFreeAddress(),
+            "--quorum-listen", FindFreeAddress(), "--roles", "broker", "--set", NoRebalanceDelay,
         ]));
     }
 
     public static async Task<Broker> StartKafkaAsync(string libraries, string folder)
     {
-        var address = FreeAddress();
-        var controller = FreeAddress();
+        var address = FindFreeAddress();
+        var controller = FindFreeAddress();
         var settings = Path.Combine(folder, "kafka.properties");
         var log = Path.Combine(folder, "kafka.log");
         await File.WriteAllLinesAsync(settings,
@@ -77,7 +77,7 @@ internal sealed class Broker : IAsyncDisposable
         return process;
     }
 
-    private static string FreeAddress()
+    private static string FindFreeAddress()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();

@@ -26,12 +26,12 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
         {
             var rows = options.GetValueOrDefault("rows")?.Split(',').Select(name =>
                 Row.All.FirstOrDefault(row => row.Name == name) ?? throw new ArgumentException($"There is no row '{name}'.")).ToList() ?? Row.All;
-            if (Wants("brokers", "milena")) _brokers.Add(Broker.StartMilena(Needed("milena"), _folder));
-            if (Wants("brokers", "kafka")) _brokers.Add(await Broker.StartKafkaAsync(Needed("kafka-libs"), _folder));
+            if (IsSelected("brokers", "milena")) _brokers.Add(Broker.StartMilena(GetRequiredOption("milena"), _folder));
+            if (IsSelected("brokers", "kafka")) _brokers.Add(await Broker.StartKafkaAsync(GetRequiredOption("kafka-libs"), _folder));
             Console.WriteLine(Columns, "row", "broker", "library", "seconds", "records/s", "CPU us/rec", "bytes/rec", "peak MB", "x speed", "x CPU");
             foreach (var row in rows)
             {
-                await MeasureAsync(row.Times(Number("scale", 1)));
+                await MeasureAsync(row.Times(GetNumberOption("scale", 1)));
             }
 
             return _differs ? 1 : 0;
@@ -51,8 +51,8 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
     {
         var isOnce = options.ContainsKey("exactly-once");
         var isInMemory = options.ContainsKey("kafka-in-memory") && row.StateMegabytes == 0;
-        using var milena = Wants("libraries", "milena") ? Library.StartMilena(row, isOnce) : null;
-        using var kafka = Wants("libraries", "kafka") ? Library.StartKafka(Needed("kafka-libs"), _folder, row, isInMemory, isOnce) : null;
+        using var milena = IsSelected("libraries", "milena") ? Library.StartMilena(row, isOnce) : null;
+        using var kafka = IsSelected("libraries", "kafka") ? Library.StartKafka(GetRequiredOption("kafka-libs"), _folder, row, isInMemory, isOnce) : null;
         List<Library> libraries = [.. new[] { milena, kafka }.OfType<Library>()];
         // Warm up with many small applications, so that the code of a start and of a commit is compiled too.
         var small = row.Times(row.IsRestore ? 0.05 : 0.5);
@@ -60,14 +60,14 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
         await Task.WhenAll([FillAsync(_brokers[0], small, smallName), .. _brokers.Select(broker => FillAsync(broker, row, row.Name))]);
         foreach (var library in libraries)
         {
-            for (var begun = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(begun).TotalSeconds < Number("warm-up", 7);)
+            for (var begun = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(begun).TotalSeconds < GetNumberOption("warm-up", 7);)
             {
                 await RunAsync(library, _brokers[0], small, smallName, isChecked: false);
             }
         }
 
         var measured = new List<Measured>();
-        for (var turn = 0; turn < Number("turns", 1); turn++)
+        for (var turn = 0; turn < GetNumberOption("turns", 1); turn++)
         {
             foreach (var (broker, library) in _brokers.SelectMany(broker => libraries.Select(library => (broker, library))))
             {
@@ -140,10 +140,10 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
         }
     }
 
-    private bool Wants(string option, string name) => !options.TryGetValue(option, out var names) || names.Split(',').Contains(name);
+    private bool IsSelected(string option, string name) => !options.TryGetValue(option, out var names) || names.Split(',').Contains(name);
 
-    private string Needed(string option) => options.GetValueOrDefault(option) ?? throw new ArgumentException($"The option --{option} is missing.");
+    private string GetRequiredOption(string option) => options.GetValueOrDefault(option) ?? throw new ArgumentException($"The option --{option} is missing.");
 
-    private double Number(string option, double defaultValue) =>
+    private double GetNumberOption(string option, double defaultValue) =>
         options.TryGetValue(option, out var text) ? double.Parse(text, CultureInfo.InvariantCulture) : defaultValue;
 }

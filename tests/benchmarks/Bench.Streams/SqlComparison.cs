@@ -43,7 +43,7 @@ internal static class SqlComparison
 
     private static async Task<int> CompareAsync(MilenaClient client, int records)
     {
-        var queries = Plan();
+        var queries = PlanQueries();
         foreach (var topic in Outputs().Prepend(Input))
         {
             await client.Admin.CreateTopicAsync(topic, Partitions);
@@ -52,7 +52,7 @@ internal static class SqlComparison
         await FillAsync(client, records);
         Console.WriteLine($"{records} records; medians of {Turns} turns");
         Console.WriteLine(Columns, "query", "CPU s by hand", "CPU s in SQL", "x CPU", "each time");
-        foreach (var (name, byHand) in ByHand())
+        foreach (var (name, byHand) in BuildHandWrittenTopologies())
         {
             // The first turn warms up, and gives the results that are compared.
             await MeasureAsync(client, byHand, records);
@@ -81,9 +81,9 @@ internal static class SqlComparison
         return 0;
     }
 
-    private static IEnumerable<string> Outputs() => ByHand().Keys.SelectMany(name => new[] { $"{name}-hand", $"{name}-sql" });
+    private static IEnumerable<string> Outputs() => BuildHandWrittenTopologies().Keys.SelectMany(name => new[] { $"{name}-hand", $"{name}-sql" });
 
-    private static Dictionary<string, Topology> ByHand()
+    private static Dictionary<string, Topology> BuildHandWrittenTopologies()
     {
         var filter = new StreamsBuilder();
         filter.Stream(Input, Serdes.For<string>(), Json.Orders).Filter((_, order) => order.Color == "RED").To("filter-hand", values: Json.Orders);
@@ -95,7 +95,7 @@ internal static class SqlComparison
         return new() { ["filter"] = filter.Build(), ["count"] = count.Build() };
     }
 
-    private static Dictionary<string, Topology> Plan()
+    private static Dictionary<string, Topology> PlanQueries()
     {
         var engine = new Engine(new Host(), new Dictionary<string, string>());
         foreach (var statement in Statements)

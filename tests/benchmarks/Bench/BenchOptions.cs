@@ -133,7 +133,7 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
             "clients" => Command.Clients,
             "groups" => Command.Groups,
             "share" => Command.Share,
-            _ => throw Wrong($"Unknown command '{arguments[0]}'."),
+            _ => throw CreateUsageError($"Unknown command '{arguments[0]}'."),
         };
         var options = command switch
         {
@@ -149,43 +149,43 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
                 continue;
             }
             var (name, value) = Split(arguments, ref position);
-            options = options.With(name, value);
+            options = options.ApplyOption(name, value);
         }
-        return options.Checked();
+        return options.Validate();
     }
 
-    private BenchOptions With(string name, string value) => name switch
+    private BenchOptions ApplyOption(string name, string value) => name switch
     {
-        "--bootstrap" => this with { Bootstrap = Addresses(value) },
-        "--sizes" => this with { Sizes = List(value, item => Integer(name, item, 1, MaxRecordBytes)) },
-        "--partitions" => this with { Partitions = List(value, item => Integer(name, item, Command == Command.Idle ? 0 : 1, MaxPartitions)) },
-        "--codecs" => this with { Codecs = List(value, Codec) },
-        "--acks" => this with { Acks = AcksOf(value) },
-        "--seconds" => this with { Duration = Seconds(name, value, 0.1) },
-        "--records" => this with { Records = Integer(name, value, 1, int.MaxValue) },
-        "--warm-up" => this with { WarmUp = Seconds(name, value, 0) },
-        "--rate" => this with { Rate = Number(name, value, 0.1, MaxRate) },
-        "--linger-ms" => this with { LingerMs = Number(name, value, 0, 60_000) },
-        "--batch-bytes" => this with { BatchBytes = Integer(name, value, 1, int.MaxValue) },
-        "--replication" => this with { Replication = (short)Integer(name, value, 1, short.MaxValue) },
-        "--timeout" => this with { Timeout = Seconds(name, value, 0.1) },
-        "--nodes" => this with { Nodes = [.. List(value, item => Integer(name, item, 1, MaxNodes)).Order()] },
-        "--members" => this with { Members = Integer(name, value, 1, MaxMembers) },
+        "--bootstrap" => this with { Bootstrap = ParseAddresses(value) },
+        "--sizes" => this with { Sizes = ParseList(value, item => ParseInteger(name, item, 1, MaxRecordBytes)) },
+        "--partitions" => this with { Partitions = ParseList(value, item => ParseInteger(name, item, Command == Command.Idle ? 0 : 1, MaxPartitions)) },
+        "--codecs" => this with { Codecs = ParseList(value, ParseCodec) },
+        "--acks" => this with { Acks = ParseAcks(value) },
+        "--seconds" => this with { Duration = ParseSeconds(name, value, 0.1) },
+        "--records" => this with { Records = ParseInteger(name, value, 1, int.MaxValue) },
+        "--warm-up" => this with { WarmUp = ParseSeconds(name, value, 0) },
+        "--rate" => this with { Rate = ParseNumber(name, value, 0.1, MaxRate) },
+        "--linger-ms" => this with { LingerMs = ParseNumber(name, value, 0, 60_000) },
+        "--batch-bytes" => this with { BatchBytes = ParseInteger(name, value, 1, int.MaxValue) },
+        "--replication" => this with { Replication = (short)ParseInteger(name, value, 1, short.MaxValue) },
+        "--timeout" => this with { Timeout = ParseSeconds(name, value, 0.1) },
+        "--nodes" => this with { Nodes = [.. ParseList(value, item => ParseInteger(name, item, 1, MaxNodes)).Order()] },
+        "--members" => this with { Members = ParseInteger(name, value, 1, MaxMembers) },
         "--data" => this with { Data = value },
         "--akka" => this with { Akka = value },
-        "--keys" => this with { Keys = Integer(name, value, 1, MaxKeys) },
-        "--set" => this with { Settings = [.. Settings, Assignment(value)] },
-        _ => throw Wrong($"Unknown option '{name}'."),
+        "--keys" => this with { Keys = ParseInteger(name, value, 1, MaxKeys) },
+        "--set" => this with { Settings = [.. Settings, ParseSetting(value)] },
+        _ => throw CreateUsageError($"Unknown option '{name}'."),
     };
 
-    private BenchOptions Checked()
+    private BenchOptions Validate()
     {
-        if (Bootstrap.Length == 0 && Command is not (Command.Idle or Command.Clients)) throw Wrong("--bootstrap HOST:PORT is missing.");
-        if (Command == Command.Compact && !Directory.Exists(Data)) throw Wrong(
+        if (Bootstrap.Length == 0 && Command is not (Command.Idle or Command.Clients)) throw CreateUsageError("--bootstrap HOST:PORT is missing.");
+        if (Command == Command.Compact && !Directory.Exists(Data)) throw CreateUsageError(
             Data.Length == 0 ? "--data DIR is missing." : $"There is no folder '{Data}'.");
         if (Command is Command.Latency or Command.All && Sizes.Min() < Payloads.StampBytes)
         {
-            throw Wrong($"A latency run writes the time into the record: --sizes must be {Payloads.StampBytes} or more, not {Sizes.Min()}.");
+            throw CreateUsageError($"A latency run writes the time into the record: --sizes must be {Payloads.StampBytes} or more, not {Sizes.Min()}.");
         }
         return this;
     }
@@ -193,65 +193,65 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
     internal static (string Name, string Value) Split(IReadOnlyList<string> arguments, ref int position)
     {
         var argument = arguments[position];
-        if (!argument.StartsWith("--", StringComparison.Ordinal)) throw Wrong($"'{argument}' is no option.");
+        if (!argument.StartsWith("--", StringComparison.Ordinal)) throw CreateUsageError($"'{argument}' is no option.");
         var equals = argument.IndexOf('=');
         if (equals > 0) return (argument[..equals], argument[(equals + 1)..]);
         position++;
         if (position >= arguments.Count)
         {
-            throw Wrong($"The option {argument} needs a value.");
+            throw CreateUsageError($"The option {argument} needs a value.");
         }
 
         return (argument, arguments[position]);
     }
 
-    private static string Addresses(string value)
+    private static string ParseAddresses(string value)
     {
         foreach (var address in value.Split(','))
         {
             var colon = address.LastIndexOf(':');
             if (colon <= 0 || !ushort.TryParse(address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port) || port == 0)
             {
-                throw Wrong($"--bootstrap takes HOST:PORT, not '{address}'.");
+                throw CreateUsageError($"--bootstrap takes HOST:PORT, not '{address}'.");
             }
         }
         return value;
     }
 
-    private static IReadOnlyList<T> List<T>(string value, Func<string, T> parse) =>
+    private static IReadOnlyList<T> ParseList<T>(string value, Func<string, T> parse) =>
         [.. value.Split(',').Select(item => parse(item.Trim())).Distinct()];
 
-    private static CompressionType Codec(string value) => value switch
+    private static CompressionType ParseCodec(string value) => value switch
     {
         "none" => CompressionType.None,
         "gzip" => CompressionType.Gzip,
         "snappy" => CompressionType.Snappy,
         "lz4" => CompressionType.Lz4,
         "zstd" => CompressionType.Zstd,
-        _ => throw Wrong($"--codecs takes none, gzip, snappy, lz4 and zstd, not '{value}'."),
+        _ => throw CreateUsageError($"--codecs takes none, gzip, snappy, lz4 and zstd, not '{value}'."),
     };
 
-    private static Acks AcksOf(string value) => value switch
+    private static Acks ParseAcks(string value) => value switch
     {
         "0" => Acks.None,
         "1" => Acks.Leader,
         "all" or "-1" => Acks.All,
-        _ => throw Wrong($"--acks takes 0, 1 or all, not '{value}'."),
+        _ => throw CreateUsageError($"--acks takes 0, 1 or all, not '{value}'."),
     };
 
-    internal static TimeSpan Seconds(string name, string value, double min) => TimeSpan.FromSeconds(Number(name, value, min, MaxSeconds));
+    internal static TimeSpan ParseSeconds(string name, string value, double min) => TimeSpan.FromSeconds(ParseNumber(name, value, min, MaxSeconds));
 
-    internal static int Integer(string name, string value, int min, int max)
+    internal static int ParseInteger(string name, string value, int min, int max)
     {
         if (!int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number < min || number > max)
         {
-            throw Wrong($"{name} takes whole numbers from {min} to {max}, not '{value}'.");
+            throw CreateUsageError($"{name} takes whole numbers from {min} to {max}, not '{value}'.");
         }
 
         return number;
     }
 
-    internal static double Number(string name, string value, double min, double max)
+    internal static double ParseNumber(string name, string value, double min, double max)
     {
         var isNumber = double.TryParse(value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number);
         if (isNumber && number >= min && number <= max)
@@ -259,19 +259,19 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
             return number;
         }
 
-        throw Wrong(string.Create(CultureInfo.InvariantCulture, $"{name} takes a number from {min} to {max}, not '{value}'."));
+        throw CreateUsageError(string.Create(CultureInfo.InvariantCulture, $"{name} takes a number from {min} to {max}, not '{value}'."));
     }
 
-    private static KeyValuePair<string, string> Assignment(string text)
+    private static KeyValuePair<string, string> ParseSetting(string text)
     {
         var equals = text.IndexOf('=');
         if (equals <= 0)
         {
-            throw Wrong($"--set takes KEY=VALUE, not '{text}'.");
+            throw CreateUsageError($"--set takes KEY=VALUE, not '{text}'.");
         }
 
         return new(text[..equals].Trim(), text[(equals + 1)..].Trim());
     }
 
-    internal static BenchException Wrong(string message) => new($"{message} Try: bench --help", BenchException.Unusable);
+    internal static BenchException CreateUsageError(string message) => new($"{message} Try: bench --help", BenchException.Unusable);
 }

@@ -97,7 +97,7 @@ internal sealed class Broker : IDisposable
         }
         catch (KafkaException error)
         {
-            throw new BenchException($"The topic {topic} could not be created: {Reason(error)}", BenchException.Failed);
+            throw new BenchException($"The topic {topic} could not be created: {DescribeError(error)}", BenchException.Failed);
         }
     }
 
@@ -111,11 +111,11 @@ internal sealed class Broker : IDisposable
         }
         catch (KafkaException error)
         {
-            await Console.Error.WriteLineAsync($"bench: The topic {topic} is left behind: {Reason(error)}");
+            await Console.Error.WriteLineAsync($"bench: The topic {topic} is left behind: {DescribeError(error)}");
         }
     }
 
-    private static string Reason(KafkaException error) => OneLine(error is CreateTopicsException { Results: [var result, ..] }
+    private static string DescribeError(KafkaException error) => OneLine(error is CreateTopicsException { Results: [var result, ..] }
         ? result.Error.Reason
         : error.Error.Reason);
 }

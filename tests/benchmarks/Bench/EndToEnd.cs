@@ -17,8 +17,8 @@ internal sealed class EndToEnd(BenchOptions options, Workload workload, string t
         using var reader = new TopicReader(options, workload, topic);
         reader.Assign();
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        var read = OnThreadOfItsOwn(() => Read(reader, reading.Token));
-        var sent = OnThreadOfItsOwn(() => Send(warmUp, limit, stop));
+        var read = RunOnDedicatedThread(() => Read(reader, reading.Token));
+        var sent = RunOnDedicatedThread(() => Send(warmUp, limit, stop));
         // Both are waited for, however they end: the reader releases the consumer before it is disposed, and a sender that failed says why.
         await sent.ContinueWith(_ => { }, TaskScheduler.Default);
         if (!sent.IsCompletedSuccessfully) await reading.CancelAsync();
@@ -28,7 +28,7 @@ internal sealed class EndToEnd(BenchOptions options, Workload workload, string t
         return new RunResult("latency", workload, rate, result.Records, elapsed, _latency.Summary(), result.SendLag);
     }
 
-    private static Task<T> OnThreadOfItsOwn<T>(Func<T> work) =>
+    private static Task<T> RunOnDedicatedThread<T>(Func<T> work) =>
         Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     private (long Start, Sent Sent) Send(Limit warmUp, Limit limit, CancellationToken stop)
@@ -54,7 +54,7 @@ internal sealed class EndToEnd(BenchOptions options, Workload workload, string t
             var now = Clock.GetTimestamp();
             if (value is null)
             {
-                if (now > Volatile.Read(ref _givenUpAt)) throw Missing();
+                if (now > Volatile.Read(ref _givenUpAt)) throw CreateMissingRecordsError();
                 continue;
             }
             var due = Payloads.ReadStamp(value);
@@ -65,7 +65,7 @@ internal sealed class EndToEnd(BenchOptions options, Workload workload, string t
         return last;
     }
 
-    private BenchException Missing()
+    private BenchException CreateMissingRecordsError()
     {
         var message = $"Of {Volatile.Read(ref _expected)} records only {_latency.Count} arrived within {options.Timeout.TotalSeconds:0.#} s.";
         return new BenchException(message, BenchException.Failed);

@@ -39,7 +39,7 @@ internal sealed class LoadProducer : IDisposable
         _rate = rate;
         _values = Payloads.Make(workload.RecordBytes);
         _timeout = options.Timeout;
-        _delivered = Delivered;
+        _delivered = OnDeliveryReport;
         _inFlight = new InFlight(Math.Clamp(MaxInFlightBytes / workload.RecordBytes, 2, MaxInFlightRecords));
         _producer = ClientSettings.Build(() => new ProducerBuilder<byte[]?, Outgoing>(Settings(options, workload, rate))
             .SetValueSerializer(new OutgoingSerializer())
@@ -63,14 +63,14 @@ internal sealed class LoadProducer : IDisposable
         while ((max is { } count ? records < count : Clock.GetTimestamp() < end) && limit.IsOver?.Invoke() is not true)
         {
             stop.ThrowIfCancellationRequested();
-            if (!_inFlight.TryEnter(2 * _timeout)) throw Pending();
+            if (!_inFlight.TryEnter(2 * _timeout)) throw CreateAckTimeoutError();
             var due = pacer.Next();
             if (_rate is not null) lag.Record(due, Clock.GetTimestamp());
             Produce(_values[records++ % _values.Length], due, stamped);
             if (Volatile.Read(ref _failures) > 0) break;
         }
         // The client gives a record up after the timeout, so that each is accounted for before twice that.
-        if (!_inFlight.WaitUntilEmpty(2 * _timeout)) throw Pending();
+        if (!_inFlight.WaitUntilEmpty(2 * _timeout)) throw CreateAckTimeoutError();
         if (_failures > 0) throw new BenchException($"{_failures} of {records} records were not taken: {_firstFailure}", BenchException.Failed);
         return new Sent(records, Clock.GetElapsedTime(start, _lastAcknowledged), _acknowledged.Summary(), lag.Summary());
     }
@@ -114,7 +114,7 @@ internal sealed class LoadProducer : IDisposable
     }
 
     // On the client's one thread for acknowledgements. Leaving comes last: it tells the sender that the rest is written.
-    private void Delivered(DeliveryReport<byte[]?, Outgoing> report)
+    private void OnDeliveryReport(DeliveryReport<byte[]?, Outgoing> report)
     {
         if (report.Error.IsError)
         {
@@ -128,7 +128,7 @@ internal sealed class LoadProducer : IDisposable
         _inFlight.Leave();
     }
 
-    private BenchException Pending() => new($"Records were not acknowledged within {2 * _timeout.TotalSeconds:0.#} s.", BenchException.Failed);
+    private BenchException CreateAckTimeoutError() => new($"Records were not acknowledged within {2 * _timeout.TotalSeconds:0.#} s.", BenchException.Failed);
 
     private sealed record Outgoing(byte[] Value, long Due);
 

@@ -27,16 +27,16 @@ public sealed class TableReport(TextWriter output)
             result.Workload.RecordBytes,
             result.Workload.Partitions,
             CodecText(result.Workload.Codec),
-            result.Rate is { } rate ? Text(rate, "0.#") : "max",
+            result.Rate is { } rate ? FormatNumber(rate, "0.#") : "max",
             result.Records,
-            Text(result.RecordsPerSecond, "0"),
-            Text(result.MegabytesPerSecond, "0.00"),
-            Text(latency?.P50),
-            Text(latency?.P95),
-            Text(latency?.P99),
-            Text(latency?.P999),
-            Text(latency?.Max),
-            Text(result.SendLag?.P99)));
+            FormatNumber(result.RecordsPerSecond, "0"),
+            FormatNumber(result.MegabytesPerSecond, "0.00"),
+            FormatNumber(latency?.P50),
+            FormatNumber(latency?.P95),
+            FormatNumber(latency?.P99),
+            FormatNumber(latency?.P999),
+            FormatNumber(latency?.Max),
+            FormatNumber(result.SendLag?.P99)));
     }
 
     internal static string AcksText(Acks acks) => acks switch { Acks.None => "0", Acks.Leader => "1", _ => "all" };
@@ -50,7 +50,7 @@ public sealed class TableReport(TextWriter output)
         _ => "none",
     };
 
-    private static string Text(double? value, string format = "0.000") =>
+    private static string FormatNumber(double? value, string format = "0.000") =>
         value is { } number ? number.ToString(format, CultureInfo.InvariantCulture) : "-";
 }
 

@@ -33,7 +33,7 @@ public class CoordinatorLoadBenchmarks : IDiskErrorSink
         if (!LogDirectory.TryOpen(_folder.FullName, "benchmark", 1, environment, out _directory, out var problem)) throw new InvalidOperationException(problem);
         _log = _directory!.OpenLog(new TopicPartition(TopicNames.ConsumerOffsets, 0), Settings);
         using var cleaner = new LogCleaner(() => [_directory], () => new CleanerSettings(), TimeProvider.System, NullLogger.Instance);
-        var coordinator = New();
+        var coordinator = CreateCoordinator();
         var effects = new CoordinatorEffects();
         var segments = _log.SegmentCount;
         for (var commit = 0; commit < CommitsOfADay; commit++)
@@ -65,11 +65,11 @@ public class CoordinatorLoadBenchmarks : IDiskErrorSink
     }
 
     [Benchmark]
-    public long Load() => CoordinatorRecords.Replay(_log!, _log!.LogStartOffset, _log.LogEndOffset, New());
+    public long Load() => CoordinatorRecords.Replay(_log!, _log!.LogStartOffset, _log.LogEndOffset, CreateCoordinator());
 
     public void DiskFailed(string logDirectory, Exception error) => Console.Error.WriteLine($"The disk under {logDirectory} failed: {error.Message}");
 
-    private static GroupCoordinator New() => new(new GroupSettings(), Guid.NewGuid);
+    private static GroupCoordinator CreateCoordinator() => new(new GroupSettings(), Guid.NewGuid);
 
     private static OffsetCommitRequest Commit(int member, long offset) => new()
     {

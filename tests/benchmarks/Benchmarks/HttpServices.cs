@@ -46,19 +46,19 @@ internal static class HttpServices
         var schemas = 0;
         Row[] all =
         [
-            new("registry: schema by id", registry, Always("/schemas/ids/1?fetchMaxId=false&subject=s0")),
-            new("registry: known schema", registry, Always("/subjects/s0/versions", Schema(0))),
-            new("registry: lookup", registry, Always("/subjects/s0", Schema(0))),
-            new("registry: latest version", registry, Always("/subjects/s0/versions/latest")),
+            new("registry: schema by id", registry, RepeatRequest("/schemas/ids/1?fetchMaxId=false&subject=s0")),
+            new("registry: known schema", registry, RepeatRequest("/subjects/s0/versions", Schema(0))),
+            new("registry: lookup", registry, RepeatRequest("/subjects/s0", Schema(0))),
+            new("registry: latest version", registry, RepeatRequest("/subjects/s0/versions/latest")),
             new("proxy: one record, v2", proxy,
-                Always("/topics/records", $$"""{"records":[{"value":"{{value}}"}]}""", "application/vnd.kafka.json.v2+json")),
+                RepeatRequest("/topics/records", $$"""{"records":[{"value":"{{value}}"}]}""", "application/vnd.kafka.json.v2+json")),
             new("proxy: one record, v3", proxy,
-                Always($"/v3/clusters/{cluster}/topics/records/records", $$$"""{"value":{"type":"JSON","data":"{{{value}}}"}}""")),
+                RepeatRequest($"/v3/clusters/{cluster}/topics/records/records", $$$"""{"value":{"type":"JSON","data":"{{{value}}}"}}""")),
             new("registry: new schema", registry, () => Registration(++schemas)),
         ];
         using var first = new HttpLoad(registry, connections: 1, () => Registration(0));
         first.Run(TimeSpan.Zero);
-        var baseline = new Row("empty endpoint", nothing, Always("/"));
+        var baseline = new Row("empty endpoint", nothing, RepeatRequest("/"));
         List<Row> rows = [baseline, .. all.Where(row => row.Name.Contains(arguments.ElementAtOrDefault(2) ?? ""))];
         // All rows warm up the node's web server, and only one that of the empty endpoint.
         baseline.Measure(empty.Id, connections, time);
@@ -91,13 +91,13 @@ internal static class HttpServices
         await empty.WaitForShutdownAsync();
     }
 
-    private static Func<byte[]> Always(string path, string? body = null, string type = Json)
+    private static Func<byte[]> RepeatRequest(string path, string? body = null, string type = Json)
     {
-        var request = Request(path, body, type);
+        var request = EncodeRequest(path, body, type);
         return () => request;
     }
 
-    private static byte[] Registration(int number) => Request($"/subjects/s{number}/versions", Schema(number), Json);
+    private static byte[] Registration(int number) => EncodeRequest($"/subjects/s{number}/versions", Schema(number), Json);
 
     private static string Schema(int number)
     {
@@ -105,7 +105,7 @@ internal static class HttpServices
         return $$"""{"schema":"{{JsonEncodedText.Encode(schema)}}"}""";
     }
 
-    private static byte[] Request(string path, string? body, string type)
+    private static byte[] EncodeRequest(string path, string? body, string type)
     {
         var method = body is null ? "GET" : "POST";
         var head = $"{method} {path} HTTP/1.1\r\nHost: localhost\r\nAccept: {Json}\r\n";

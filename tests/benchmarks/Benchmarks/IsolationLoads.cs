@@ -31,10 +31,10 @@ internal sealed class IsolationLoads(MilenaClient client, HttpClient http, int s
 
     public IsolationLoad[] All =>
     [
-        Querying("scans", "SELECT count(*), sum(price) FROM items WHERE remark LIKE '%77%'"),
-        Querying("sorts", "SELECT id, remark FROM items ORDER BY price, remark OFFSET 199990"),
-        Querying("joins", "SELECT count(*), max(b.remark) FROM items a JOIN items b ON a.part = b.id"),
-        Querying(
+        CreateQueryLoad("scans", "SELECT count(*), sum(price) FROM items WHERE remark LIKE '%77%'"),
+        CreateQueryLoad("sorts", "SELECT id, remark FROM items ORDER BY price, remark OFFSET 199990"),
+        CreateQueryLoad("joins", "SELECT count(*), max(b.remark) FROM items a JOIN items b ON a.part = b.id"),
+        CreateQueryLoad(
             "functions",
             "SELECT cardinality(string_to_array(repeat('a,', 500000), ','))",
             "SELECT cardinality(string_to_array(repeat('a,', 8000000), ','))"),
@@ -87,10 +87,10 @@ internal sealed class IsolationLoads(MilenaClient client, HttpClient http, int s
         return new IsolationWork(rounds - refused, unit, refused);
     }
 
-    private static async Task UntilAsync(CancellationToken ending) =>
+    private static async Task WaitForCancellationAsync(CancellationToken ending) =>
         await Task.Delay(Timeout.Infinite, ending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-    private IsolationLoad Querying(string name, params string[] queries) =>
+    private IsolationLoad CreateQueryLoad(string name, params string[] queries) =>
         new(name, ending => RepeatAsync(name, round => TryQueryAsync(queries[round % queries.Length]), ending));
 
     private async Task<bool> TryQueryAsync(string query)
@@ -140,7 +140,7 @@ internal sealed class IsolationLoads(MilenaClient client, HttpClient http, int s
     {
         var name = $"COPIES{Interlocked.Increment(ref _runs)}";
         await ExecuteAsync($"CREATE STREAM {name} AS SELECT id, UCASE(remark) AS remark, EXPLODE(GENERATE_SERIES(1, 100)) AS n FROM items;");
-        await UntilAsync(ending);
+        await WaitForCancellationAsync(ending);
         await ExecuteAsync("TERMINATE ALL;");
         return new IsolationWork(await CountAsync(name, Partitions), "rows");
     }
@@ -159,7 +159,7 @@ internal sealed class IsolationLoads(MilenaClient client, HttpClient http, int s
             created.EnsureSuccessStatusCode();
         }
 
-        await UntilAsync(ending);
+        await WaitForCancellationAsync(ending);
         foreach (var connector in connectors)
         {
             using var deleted = await http.DeleteAsync($"{url}-{connector.Class}", CancellationToken.None);

@@ -65,7 +65,7 @@ internal static class TieredReads
         await Task.WhenAll(Enumerable.Range(0, Records).Select(_ => broker.Client.SendAsync(Topic, "", value).AsTask()));
         broker.Clock.Advance(TimeSpan.FromHours(2));
         using var client = new WireClient("127.0.0.1", int.Parse(broker.BootstrapServers.Split(':')[^1], CultureInfo.InvariantCulture));
-        Wait.Until(() => LocalStart(client) == Records, () => "all records to leave the node's disk");
+        Wait.Until(() => ReadLocalLogStartOffset(client) == Records, () => "all records to leave the node's disk");
         var objects = (await store.ListAsync("", CancellationToken.None))
             .Where(storedObject => storedObject.Name.EndsWith(".log", StringComparison.Ordinal)).ToList();
         var buffer = new byte[objects.Max(storedObject => storedObject.Size)];
@@ -118,7 +118,7 @@ internal static class TieredReads
         return offset;
     }
 
-    private static long LocalStart(WireClient client)
+    private static long ReadLocalLogStartOffset(WireClient client)
     {
         const long earliestLocal = -4;
         var request = new ListOffsetsRequest

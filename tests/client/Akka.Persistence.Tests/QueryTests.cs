@@ -35,7 +35,7 @@ public sealed class QueryTests(MilenaFixture milena)
     public async Task Live_queries_follow_new_events_and_current_ones_do_not()
     {
         await using var app = await Application.StartAsync(Client);
-        var writer = await app.WriteAsync("a", Tag(1), Tag(2), Tag(3));
+        var writer = await app.WriteAsync("a", CreateTaggedEvent(1), CreateTaggedEvent(2), CreateTaggedEvent(3));
         var queries = app.Queries;
         var live = new[] { queries.EventsByPersistenceId("a", 1, 4), queries.EventsByTag("even").Take(2), queries.AllEvents().Take(5) };
         var current = new[] { queries.CurrentEventsByPersistenceId("a", 1, 4), queries.CurrentEventsByTag("odd"), queries.CurrentAllEvents() };
@@ -50,8 +50,8 @@ public sealed class QueryTests(MilenaFixture milena)
         var ids = app.ToListAsync(queries.PersistenceIds().Take(2));
         await begun.WhenCountAsync(results.Count);
 
-        await writer.PersistAtomicallyAsync(Tag(4));
-        await app.WriteAsync("b", Tag(5));
+        await writer.PersistAtomicallyAsync(CreateTaggedEvent(4));
+        await app.WriteAsync("b", CreateTaggedEvent(5));
         written.SetResult(true);
 
         int[][] expected = [[1, 2, 3, 4], [2, 4], [1, 2, 3, 4, 5], [1, 2, 3], [1, 3], [1, 2, 3]];
@@ -81,7 +81,7 @@ public sealed class QueryTests(MilenaFixture milena)
     {
         await using var app = await Application.StartAsync(Client);
         Assert.Empty(await app.ToListAsync(app.Queries.CurrentAllEvents()));
-        await Task.WhenAll(Ids.Select(id => app.WriteAsync(id, Enumerable.Range(1, 300).Select(Tag))));
+        await Task.WhenAll(Ids.Select(id => app.WriteAsync(id, Enumerable.Range(1, 300).Select(CreateTaggedEvent))));
         Assert.Equal(Ids, (await app.ToListAsync(app.Queries.CurrentPersistenceIds())).Order(StringComparer.Ordinal));
         var random = new Random(1);
         List<EventEnvelope> seen = [];
@@ -137,7 +137,7 @@ public sealed class QueryTests(MilenaFixture milena)
         Assert.Equal([Offset.Sequence(0), Offset.Sequence(1)], byId.Select(part => part.Offset));
     }
 
-    private static object Tag(int amount) => new Tagged(new Booked(amount), new[] { amount % 2 == 0 ? "even" : "odd", "all" });
+    private static object CreateTaggedEvent(int amount) => new Tagged(new Booked(amount), new[] { amount % 2 == 0 ? "even" : "odd", "all" });
 
     private sealed class Splitter : IEventAdapter
     {

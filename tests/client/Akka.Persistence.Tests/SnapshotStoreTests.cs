@@ -20,47 +20,47 @@ public sealed class SnapshotStoreTests(MilenaFixture milena)
     [Fact]
     public async Task The_newest_snapshot_within_all_bounds_is_loaded()
     {
-        await using var app = await StartWithFiveAsync();
+        await using var app = await StartWithFiveSnapshotsAsync();
 
-        Assert.Equal(new SelectedSnapshot(At(5), "state 5"), await LoadAsync(app, SnapshotSelectionCriteria.Latest));
+        Assert.Equal(new SelectedSnapshot(CreateMetadata(5), "state 5"), await LoadAsync(app, SnapshotSelectionCriteria.Latest));
         Assert.Equal("state 3", (await LoadAsync(app, new SnapshotSelectionCriteria(3)))?.Snapshot);
         Assert.Equal("state 2", (await LoadAsync(app, SnapshotSelectionCriteria.Latest, toSequenceNr: 2))?.Snapshot);
-        Assert.Equal("state 3", (await LoadAsync(app, new SnapshotSelectionCriteria(5, At(3).Timestamp)))?.Snapshot);
+        Assert.Equal("state 3", (await LoadAsync(app, new SnapshotSelectionCriteria(5, CreateMetadata(3).Timestamp)))?.Snapshot);
         Assert.Null(await LoadAsync(app, new SnapshotSelectionCriteria(5, Noon)));
-        Assert.Null(await LoadAsync(app, new SnapshotSelectionCriteria(5, At(3).Timestamp, minSequenceNr: 4)));
-        Assert.Null(await LoadAsync(app, new SnapshotSelectionCriteria(3, DateTime.MaxValue, minTimestamp: At(4).Timestamp)));
+        Assert.Null(await LoadAsync(app, new SnapshotSelectionCriteria(5, CreateMetadata(3).Timestamp, minSequenceNr: 4)));
+        Assert.Null(await LoadAsync(app, new SnapshotSelectionCriteria(3, DateTime.MaxValue, minTimestamp: CreateMetadata(4).Timestamp)));
         Assert.Null((await app.RecoverAsync("other")).Snapshot);
     }
 
     [Fact]
     public async Task A_deletion_removes_only_the_snapshots_that_match_it()
     {
-        await using var app = await StartWithFiveAsync();
+        await using var app = await StartWithFiveSnapshotsAsync();
 
-        await AskAsync<DeleteSnapshotSuccess>(app, new DeleteSnapshot(At(5)));
+        await AskAsync<DeleteSnapshotSuccess>(app, new DeleteSnapshot(CreateMetadata(5)));
         await AskAsync<DeleteSnapshotSuccess>(app, new DeleteSnapshot(new SnapshotMetadata("a", 4, Noon)));
-        Assert.Equal([4, 3, 2, 1], await SequenceNrsAsync(app));
+        Assert.Equal([4, 3, 2, 1], await ListSequenceNrsAsync(app));
         await (await app.RecoverAsync("a")).AskAsync<DeleteSnapshotSuccess>(actor => actor.DeleteSnapshot(3));
-        Assert.Equal([4, 2, 1], await SequenceNrsAsync(app));
-        await AskAsync<DeleteSnapshotsSuccess>(app, new DeleteSnapshots("a", new SnapshotSelectionCriteria(4, At(2).Timestamp, minSequenceNr: 2)));
-        Assert.Equal([4, 1], await SequenceNrsAsync(app));
+        Assert.Equal([4, 2, 1], await ListSequenceNrsAsync(app));
+        await AskAsync<DeleteSnapshotsSuccess>(app, new DeleteSnapshots("a", new SnapshotSelectionCriteria(4, CreateMetadata(2).Timestamp, minSequenceNr: 2)));
+        Assert.Equal([4, 1], await ListSequenceNrsAsync(app));
         await AskAsync<DeleteSnapshotsSuccess>(app, new DeleteSnapshots("a", SnapshotSelectionCriteria.Latest));
-        Assert.Empty(await SequenceNrsAsync(app));
+        Assert.Empty(await ListSequenceNrsAsync(app));
     }
 
     [Fact]
     public async Task A_snapshot_of_several_records_replaces_the_one_with_its_sequence_number()
     {
-        await using var app = await StartWithFiveAsync();
+        await using var app = await StartWithFiveSnapshotsAsync();
         var large = new byte[3_000_000];
         new Random(1).NextBytes(large);
 
-        await AskAsync<SaveSnapshotSuccess>(app, new SaveSnapshot(At(5), large));
+        await AskAsync<SaveSnapshotSuccess>(app, new SaveSnapshot(CreateMetadata(5), large));
 
         Assert.Equal(large, (byte[])(await LoadAsync(app, SnapshotSelectionCriteria.Latest))!.Snapshot);
-        await AskAsync<SaveSnapshotSuccess>(app, new SaveSnapshot(At(5), Array.Empty<byte>()));
+        await AskAsync<SaveSnapshotSuccess>(app, new SaveSnapshot(CreateMetadata(5), Array.Empty<byte>()));
         Assert.Empty((byte[])(await LoadAsync(app, SnapshotSelectionCriteria.Latest))!.Snapshot);
-        Assert.Equal(5, (await LivePartsAsync(app)).Count);
+        Assert.Equal(5, (await ReadLivePartKeysAsync(app)).Count);
     }
 
     [Fact]
@@ -70,11 +70,11 @@ public sealed class SnapshotStoreTests(MilenaFixture milena)
         await using var second = await Application.StartAsync(Client, first.Topic, options => options.MaxSnapshots = 3);
 
         await Task.WhenAll(Enumerable.Range(1, 30).Select(number =>
-            AskAsync<SaveSnapshotSuccess>(number % 2 == 0 ? first : second, new SaveSnapshot(At(number), "state"))));
-        await AskAsync<SaveSnapshotSuccess>(first, new SaveSnapshot(At(31), "state"));
+            AskAsync<SaveSnapshotSuccess>(number % 2 == 0 ? first : second, new SaveSnapshot(CreateMetadata(number), "state"))));
+        await AskAsync<SaveSnapshotSuccess>(first, new SaveSnapshot(CreateMetadata(31), "state"));
 
-        Assert.Equal([31, 30, 29], await SequenceNrsAsync(second));
-        Assert.Equal(3, (await LivePartsAsync(first)).Count);
+        Assert.Equal([31, 30, 29], await ListSequenceNrsAsync(second));
+        Assert.Equal(3, (await ReadLivePartKeysAsync(first)).Count);
     }
 
     [Fact]
@@ -84,7 +84,7 @@ public sealed class SnapshotStoreTests(MilenaFixture milena)
         var actor = await app.WriteAsync("a", new Booked(1));
         await actor.AskAsync<SaveSnapshotFailure>(persistent => persistent.SaveSnapshot(new Unwritable()));
         await actor.SaveSnapshotAsync("state");
-        await Client.Keys.AppendAsync<string, byte[]>($"{app.Topic}-state", Assert.Single(await LivePartsAsync(app)), KeyVersion.Any, null);
+        await Client.Keys.AppendAsync<string, byte[]>($"{app.Topic}-state", Assert.Single(await ReadLivePartKeysAsync(app)), KeyVersion.Any, null);
 
         var error = await Assert.ThrowsAsync<InvalidDataException>(() => app.RecoverAsync("a"));
 
@@ -134,7 +134,7 @@ public sealed class SnapshotStoreTests(MilenaFixture milena)
         Assert.Equal("state", (await second.RecoverAsync("a")).Snapshot?.Snapshot);
     }
 
-    private static SnapshotMetadata At(int sequenceNr) => new("a", sequenceNr, Noon.AddTicks(sequenceNr));
+    private static SnapshotMetadata CreateMetadata(int sequenceNr) => new("a", sequenceNr, Noon.AddTicks(sequenceNr));
 
     private static async Task<T> AskAsync<T>(Application app, object message) =>
         Assert.IsType<T>(await AkkaPersistence.Instance.Apply(app.System).SnapshotStoreFor(null).Ask(message, Wait.Timeout));
@@ -142,7 +142,7 @@ public sealed class SnapshotStoreTests(MilenaFixture milena)
     private static async Task<SelectedSnapshot?> LoadAsync(Application app, SnapshotSelectionCriteria criteria, long toSequenceNr = long.MaxValue) =>
         (await AskAsync<LoadSnapshotResult>(app, new LoadSnapshot("a", criteria, toSequenceNr))).Snapshot;
 
-    private static async Task<List<long>> SequenceNrsAsync(Application app)
+    private static async Task<List<long>> ListSequenceNrsAsync(Application app)
     {
         List<long> found = [];
         while (await LoadAsync(app, SnapshotSelectionCriteria.Latest, found.LastOrDefault(long.MaxValue) - 1) is { } snapshot)
@@ -153,19 +153,19 @@ public sealed class SnapshotStoreTests(MilenaFixture milena)
         return found;
     }
 
-    private async Task<Application> StartWithFiveAsync()
+    private async Task<Application> StartWithFiveSnapshotsAsync()
     {
         var app = await Application.StartAsync(Client);
         foreach (var number in Enumerable.Range(1, 5))
         {
-            await AskAsync<SaveSnapshotSuccess>(app, new SaveSnapshot(At(number), $"state {number}"));
+            await AskAsync<SaveSnapshotSuccess>(app, new SaveSnapshot(CreateMetadata(number), $"state {number}"));
         }
 
         return app;
     }
 
     /// <summary>The keys of the parts that compaction would keep.</summary>
-    private async Task<HashSet<string>> LivePartsAsync(Application app)
+    private async Task<HashSet<string>> ReadLivePartKeysAsync(Application app)
     {
         var partitions = Enumerable.Range(0, 3).Select(index => new TopicPartition($"{app.Topic}-state", index)).ToList();
         await using var consumer = Client.CreateConsumer<string, byte[]>();

@@ -31,7 +31,7 @@ internal sealed class Registry(string address, string url) : IDisposable
                     topic,
                     new Message<Null, byte[]>
                     {
-                        Value = format == "avro" ? await AvroAsync(id, quantity, context) : await JsonAsync(id, quantity, context)
+                        Value = format == "avro" ? await SerializeAvroOrderAsync(id, quantity, context) : await SerializeJsonOrderAsync(id, quantity, context)
                     });
             }
 
@@ -66,13 +66,13 @@ internal sealed class Registry(string address, string url) : IDisposable
         }
     }
 
-    private static string Text(string format, int version) =>
+    private static string ReadSchemaText(string format, int version) =>
         File.ReadAllText(Path.Combine(
             AppContext.BaseDirectory, "Conformance", "Programs", "schemas", $"order-{version}.{(format == "avro" ? "avsc" : format)}"));
 
-    private Task<byte[]> AvroAsync(int id, int? quantity, SerializationContext context)
+    private Task<byte[]> SerializeAvroOrderAsync(int id, int? quantity, SerializationContext context)
     {
-        var order = new GenericRecord((Avro.RecordSchema)Avro.Schema.Parse(Text("avro", id)));
+        var order = new GenericRecord((Avro.RecordSchema)Avro.Schema.Parse(ReadSchemaText("avro", id)));
         order.Add("id", id);
         order.Add("item", $"é {id}");
         if (quantity is not null)
@@ -83,7 +83,7 @@ internal sealed class Registry(string address, string url) : IDisposable
         return new AvroSerializer<GenericRecord>(_client).SerializeAsync(order, context);
     }
 
-    private Task<byte[]> JsonAsync(int id, int? quantity, SerializationContext context)
+    private Task<byte[]> SerializeJsonOrderAsync(int id, int? quantity, SerializationContext context)
     {
         var order = new JObject { ["id"] = id, ["item"] = $"é {id}" };
         if (quantity is not null)
@@ -91,7 +91,7 @@ internal sealed class Registry(string address, string url) : IDisposable
             order["quantity"] = quantity;
         }
 
-        return new JsonSerializer<JObject>(_client, new Schema(Text("json", id), SchemaType.Json)).SerializeAsync(order, context);
+        return new JsonSerializer<JObject>(_client, new Schema(ReadSchemaText("json", id), SchemaType.Json)).SerializeAsync(order, context);
     }
 
     /// <returns>"registered", or the status of the rejection.</returns>
@@ -99,7 +99,7 @@ internal sealed class Registry(string address, string url) : IDisposable
     {
         try
         {
-            await _client.RegisterSchemaAsync(subject, new Schema(Text(format, version), format == "avro" ? SchemaType.Avro : SchemaType.Json));
+            await _client.RegisterSchemaAsync(subject, new Schema(ReadSchemaText(format, version), format == "avro" ? SchemaType.Avro : SchemaType.Json));
             return "registered";
         }
         catch (SchemaRegistryException rejected)

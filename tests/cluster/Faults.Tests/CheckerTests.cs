@@ -9,7 +9,7 @@ public sealed class CheckerTests
     private const string Reader = "a reader";
 
     private readonly PartitionHistory _history = new(partition: 0);
-    private readonly List<Placed> _log = [.. Enumerable.Range(0, 5).Select(At)];
+    private readonly List<Placed> _log = [.. Enumerable.Range(0, 5).Select(RecordAt)];
 
     [Fact]
     public void What_was_acknowledged_read_and_kept_is_no_violation()
@@ -49,7 +49,7 @@ public sealed class CheckerTests
         var violations = Checker.Check(_history, [Replica(1, _log), Replica(2, _log), Replica(3, _log[..4])], ordered: true);
         var lost = Assert.Single(violations, violation => violation.Kind == ViolationKind.Lost);
         Assert.Contains("node 3 holds nothing there", lost.Text, StringComparison.Ordinal);
-        Assert.Equal(At(4).At, lost.At);
+        Assert.Equal(RecordAt(4).At, lost.At);
     }
 
     [Fact]
@@ -62,9 +62,9 @@ public sealed class CheckerTests
     [Fact]
     public void A_record_acknowledged_without_its_offset_is_looked_for_everywhere()
     {
-        _history.Acknowledge(new(Placed.Unknown, At(3).Value, TimeSpan.Zero));
+        _history.Acknowledge(new(Placed.Unknown, RecordAt(3).Value, TimeSpan.Zero));
         Assert.Empty(Check());
-        _history.Acknowledge(new(Placed.Unknown, At(9).Value, TimeSpan.Zero));
+        _history.Acknowledge(new(Placed.Unknown, RecordAt(9).Value, TimeSpan.Zero));
         Assert.Equal(ViolationKind.Lost, Assert.Single(Check()).Kind);
     }
 
@@ -72,7 +72,7 @@ public sealed class CheckerTests
     public void An_offset_acknowledged_for_two_records_was_reused()
     {
         Acknowledge(0, 1, 2);
-        _history.Acknowledge(At(1) with { Value = new(Writer: 2, 0) });
+        _history.Acknowledge(RecordAt(1) with { Value = new(Writer: 2, 0) });
         Assert.Contains(Check(), violation => violation.Kind == ViolationKind.OffsetReused);
     }
 
@@ -80,14 +80,14 @@ public sealed class CheckerTests
     public void An_offset_that_a_reader_saw_change_was_reused()
     {
         Read(0, 1, 2);
-        _history.Read(Reader, At(2) with { Value = new(Writer: 2, 0) });
+        _history.Read(Reader, RecordAt(2) with { Value = new(Writer: 2, 0) });
         Assert.Contains(Check(), violation => violation.Kind == ViolationKind.OffsetReused);
     }
 
     [Fact]
     public void A_value_at_two_offsets_is_a_duplicate()
     {
-        _log.Add(new(5, At(4).Value, TimeSpan.Zero));
+        _log.Add(new(5, RecordAt(4).Value, TimeSpan.Zero));
         Assert.Equal(3, Check().Count);
         Assert.All(Check(), violation => Assert.Equal(ViolationKind.Duplicated, violation.Kind));
         Assert.Empty(Check(ordered: false));
@@ -107,7 +107,7 @@ public sealed class CheckerTests
     [Fact]
     public void Values_of_two_writers_may_mix()
     {
-        _log.AddRange([At(5) with { Value = new(Writer: 2, 0) }, At(6) with { Value = new(Writer, 5) }, At(7) with { Value = new(Writer: 2, 1) }]);
+        _log.AddRange([RecordAt(5) with { Value = new(Writer: 2, 0) }, RecordAt(6) with { Value = new(Writer, 5) }, RecordAt(7) with { Value = new(Writer: 2, 1) }]);
         Assert.Empty(Check());
     }
 
@@ -117,7 +117,7 @@ public sealed class CheckerTests
         Read(0, 1, 3, 4);
         var missed = Assert.Single(Check());
         Assert.Equal(ViolationKind.Missed, missed.Kind);
-        Assert.Contains($"{Reader} never saw {At(2).Value} at offset 2", missed.Text, StringComparison.Ordinal);
+        Assert.Contains($"{Reader} never saw {RecordAt(2).Value} at offset 2", missed.Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -153,7 +153,7 @@ public sealed class CheckerTests
         Read(1, 2, 3, 4);
         var returned = Assert.Single(Check());
         Assert.Equal(ViolationKind.Returned, returned.Kind);
-        Assert.Contains($"{At(1).Value} at offset 1", returned.Text, StringComparison.Ordinal);
+        Assert.Contains($"{RecordAt(1).Value} at offset 1", returned.Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -168,20 +168,20 @@ public sealed class CheckerTests
     public void A_record_of_an_earlier_topic_of_the_name_has_returned_where_a_replica_holds_it_and_where_it_is_read()
     {
         var history = new PartitionHistory(partition: 0, firstWriter: Writer + 1);
-        history.Read(Reader, At(0));
+        history.Read(Reader, RecordAt(0));
         var violations = Checker.Check(history, [Replica(1, _log[..1]), Replica(2, _log[..1])], ordered: true);
         Assert.Equal(3, violations.Count);
         Assert.All(violations, violation => Assert.Equal(ViolationKind.Returned, violation.Kind));
     }
 
-    private static Placed At(int number) => new(number, new(Writer, number), TimeSpan.FromSeconds(number));
+    private static Placed RecordAt(int number) => new(number, new(Writer, number), TimeSpan.FromSeconds(number));
 
     private static ReplicaLog Replica(int node, IReadOnlyList<Placed> records) => new(node, records, "the same");
 
     private IReadOnlyList<Violation> Check(bool ordered = true) =>
         Checker.Check(_history, [Replica(1, _log), Replica(2, _log), Replica(3, _log)], ordered);
 
-    private void Acknowledge(params int[] numbers) => Array.ForEach(numbers, number => _history.Acknowledge(At(number)));
+    private void Acknowledge(params int[] numbers) => Array.ForEach(numbers, number => _history.Acknowledge(RecordAt(number)));
 
-    private void Read(params int[] numbers) => Array.ForEach(numbers, number => _history.Read(Reader, At(number)));
+    private void Read(params int[] numbers) => Array.ForEach(numbers, number => _history.Read(Reader, RecordAt(number)));
 }

@@ -214,7 +214,7 @@ public sealed class FullDiskTests
                 Wait.Until(
                     () =>
                     {
-                        endOffset = ProduceElsewhere(cluster, partition, leader);
+                        endOffset = TryProduceAtNewLeader(cluster, partition, leader);
                         return endOffset is not null;
                     },
                     () => "another node takes records");
@@ -250,7 +250,7 @@ public sealed class FullDiskTests
     }
 
     /// <returns>The end offset at the new leader; null while no other node takes the record.</returns>
-    private static long? ProduceElsewhere(RealCluster cluster, int partition, int formerLeader)
+    private static long? TryProduceAtNewLeader(RealCluster cluster, int partition, int formerLeader)
     {
         var leader = cluster.Describe(Topic)[partition].LeaderId;
         if (leader <= 0 || leader == formerLeader)

@@ -14,22 +14,22 @@ public sealed class LogComparisonTests : IDisposable
     [Fact]
     public void Leader_epochs_borders_of_segments_and_batches_below_the_start_may_differ() =>
         Assert.Null(
-            LogComparison.CompareBatches(Log([.. Batch(0), .. Batch(2), .. Batch(4)]), Log(Batch(2, epoch: 7), Batch(4, epoch: 8)), start: 3));
+            LogComparison.CompareBatches(WriteLog([.. Batch(0), .. Batch(2), .. Batch(4)]), WriteLog(Batch(2, epoch: 7), Batch(4, epoch: 8)), start: 3));
 
     [Fact]
     public void Any_other_byte_must_not()
     {
         var changed = Batch(0);
         changed[^2] ^= 1;
-        Assert.NotNull(LogComparison.CompareBatches(Log(Batch(0)), Log(changed), start: 0));
-        Assert.NotNull(LogComparison.CompareBatches(Log(Batch(0)), Log(Batch(1)), start: 0));
+        Assert.NotNull(LogComparison.CompareBatches(WriteLog(Batch(0)), WriteLog(changed), start: 0));
+        Assert.NotNull(LogComparison.CompareBatches(WriteLog(Batch(0)), WriteLog(Batch(1)), start: 0));
     }
 
     [Fact]
     public void A_batch_that_is_missing_at_the_end_of_either_log_is_found()
     {
-        var longer = Log(Batch(0), Batch(2));
-        var shorter = Log(Batch(0));
+        var longer = WriteLog(Batch(0), Batch(2));
+        var shorter = WriteLog(Batch(0));
         Assert.EndsWith("the mirror has no more", LogComparison.CompareBatches(longer, shorter, start: 0), StringComparison.Ordinal);
         Assert.StartsWith("the source has no more", LogComparison.CompareBatches(shorter, longer, start: 0), StringComparison.Ordinal);
     }
@@ -56,7 +56,7 @@ public sealed class LogComparisonTests : IDisposable
         return batch;
     }
 
-    private string Log(params byte[][] segments)
+    private string WriteLog(params byte[][] segments)
     {
         var folder = _root.CreateSubdirectory($"{Guid.NewGuid()}").FullName;
         foreach (var (number, bytes) in segments.Index())

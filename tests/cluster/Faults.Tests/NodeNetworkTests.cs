@@ -8,7 +8,7 @@ public sealed class NodeNetworkTests
     [SkippableFact]
     public void Two_networks_of_one_process_do_not_touch_each_other()
     {
-        using var first = Begin();
+        using var first = CreateNetworkOrSkip();
         using (var second = new NodeNetwork(1))
         {
             Assert.NotEqual(first.HostOf(1), second.HostOf(1));
@@ -20,7 +20,7 @@ public sealed class NodeNetworkTests
         first.Heal();
     }
 
-    private static NodeNetwork Begin()
+    private static NodeNetwork CreateNetworkOrSkip()
     {
         try
         {

@@ -17,7 +17,7 @@ public sealed class OutcomeTests
     [Fact]
     public void A_fault_is_charged_with_the_silence_of_its_own_time_in_all_and_in_the_worst_partition()
     {
-        var outcomes = Outcome.Of([First, Second], Histories(), Commits, []);
+        var outcomes = Outcome.Of([First, Second], CreateHistories(), Commits, []);
         Assert.Equal(new Gap(Seconds(11), Seconds(13)), outcomes[0].Silence);
         Assert.Equal((1, new Gap(Seconds(11), Seconds(17))), (outcomes[0].WorstPartition, outcomes[0].WorstSilence));
         Assert.Equal(new Gap(Seconds(30), Seconds(31)), outcomes[1].Silence);
@@ -29,7 +29,7 @@ public sealed class OutcomeTests
     public void A_violation_belongs_to_the_last_fault_before_its_record_was_acknowledged()
     {
         List<Violation> violations = [Lost(1), Lost(15), Lost(29), Lost(31), new(ViolationKind.ReplicasDiffer, 0, TimeSpan.MaxValue, "")];
-        var outcomes = Outcome.Of([First, Second], Histories(), Commits, violations);
+        var outcomes = Outcome.Of([First, Second], CreateHistories(), Commits, violations);
         Assert.Equal(violations[..3], outcomes[0].Violations);
         Assert.Equal(violations[3..], outcomes[1].Violations);
     }
@@ -41,7 +41,7 @@ public sealed class OutcomeTests
         using var table = new StringWriter { NewLine = "\n" };
         Report.Write(
             new(
-                Outcome.Of([First, Second], Histories(), Commits, violations), violations, Acknowledged: 50, Read: 60, Failed: 0, Restarts: 0,
+                Outcome.Of([First, Second], CreateHistories(), Commits, violations), violations, Acknowledged: 50, Read: 60, Failed: 0, Restarts: 0,
                 NewEpochs: 4, Hung: 0, Commits: 70, Assignments: 9),
             table);
         var lines = table.ToString().Split('\n').Select(line => string.Join(' ', line.Split(' ', StringSplitOptions.RemoveEmptyEntries))).ToList();
@@ -56,7 +56,7 @@ public sealed class OutcomeTests
     private static Violation Lost(double at) => new(ViolationKind.Lost, 0, Seconds(at), "");
 
     /// <summary>Each partition takes a record every second, but for some.</summary>
-    private static PartitionHistory[] Histories()
+    private static PartitionHistory[] CreateHistories()
     {
         var histories = new[] { new PartitionHistory(partition: 0), new PartitionHistory(partition: 1) };
         for (var second = 0; second <= 45; second++)

@@ -14,7 +14,7 @@ internal sealed class UpgradeLoad : IDisposable
     public const int Partitions = 4;
 
     private const string Group = "billing";
-    private const int RecordsInAHurry = 1000;
+    private const int MinRecordsPerWait = 1000;
 
     private readonly string _bootstrap;
     private readonly CancellationTokenSource _stop = new();
@@ -30,8 +30,8 @@ internal sealed class UpgradeLoad : IDisposable
     public UpgradeLoad(string bootstrap)
     {
         _bootstrap = bootstrap;
-        _writer = Task.Factory.StartNew(Write, TaskCreationOptions.LongRunning);
-        _reader = Task.Factory.StartNew(Read, TaskCreationOptions.LongRunning);
+        _writer = Task.Factory.StartNew(ProduceUntilStopped, TaskCreationOptions.LongRunning);
+        _reader = Task.Factory.StartNew(ConsumeUntilStopped, TaskCreationOptions.LongRunning);
     }
 
     /// <summary>Returns when some more records are acknowledged and read.</summary>
@@ -41,7 +41,7 @@ internal sealed class UpgradeLoad : IDisposable
         var committed = Interlocked.Read(ref _committed);
         Wait.Until(
             () => _writer.IsCompleted || _reader.IsCompleted
-                || (_acknowledged.Count >= acknowledged + RecordsInAHurry && Interlocked.Read(ref _committed) >= committed + RecordsInAHurry),
+                || (_acknowledged.Count >= acknowledged + MinRecordsPerWait && Interlocked.Read(ref _committed) >= committed + MinRecordsPerWait),
             () => $"more records than {acknowledged} acknowledged and {committed} read; now {_acknowledged.Count} and {_committed}");
         // Neither ends by itself, unless it has failed.
         Assert.Null(_writer.Exception ?? _reader.Exception);
@@ -93,7 +93,7 @@ internal sealed class UpgradeLoad : IDisposable
         _stop.Dispose();
     }
 
-    private void Write()
+    private void ProduceUntilStopped()
     {
         using var producer = new ProducerBuilder<Null, long>(
             new ProducerConfig { BootstrapServers = _bootstrap, EnableIdempotence = true, Acks = Acks.All, LingerMs = 1 }).Build();
@@ -123,7 +123,7 @@ internal sealed class UpgradeLoad : IDisposable
     }
 
     /// <returns>The last offsets that the cluster has taken.</returns>
-    private List<TopicPartitionOffset> Read()
+    private List<TopicPartitionOffset> ConsumeUntilStopped()
     {
         using var consumer = new ConsumerBuilder<Ignore, long>(
             new ConsumerConfig

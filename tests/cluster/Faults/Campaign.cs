@@ -21,14 +21,14 @@ public sealed class Campaign
     private const string Topic = "load";
 
     /// <summary>Time in peace before each fault, so that the silence of one is not counted for another.</summary>
-    private static readonly TimeSpan Peace = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan QuietPeriod = TimeSpan.FromSeconds(2);
 
     private readonly FaultsOptions _options;
     private readonly TextWriter _output;
     private readonly CancellationToken _cancelled;
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly PartitionHistory[] _histories;
-    private readonly List<Violation> _accusations = [];
+    private readonly List<Violation> _reportedViolations = [];
 
     // Before the first client: afterwards it is too late.
     static Campaign() => NativeClient.Load();
@@ -109,21 +109,21 @@ public sealed class Campaign
         cluster.WaitUntilAllInSync(Topic);
         if (damages)
         {
-            Audit(cluster);
+            AuditReplicas(cluster);
         }
 
         var replicas = cluster.Describe(Topic).Select(partition => partition.ReplicaNodes).ToList();
         Parallel.ForEach(cluster.Nodes, node => node.Stop());
         List<Violation> violations =
         [
-            .. _accusations,
+            .. _reportedViolations,
             .. ofKeys,
             .. notCopied,
             .. ofTransactions,
             .. load.CommitViolations,
             .. remade.IsValueCreated ? remade.Value.CommitViolations : [],
             .. _histories.SelectMany(
-                history => Checker.Check(history, Read(cluster, history.Partition, replicas[history.Partition]), ordered: _options.Acks == -1))
+                history => Checker.Check(history, ReadReplicaLogs(cluster, history.Partition, replicas[history.Partition]), ordered: _options.Acks == -1))
         ];
         logs.Keep(
             cluster,
@@ -162,7 +162,7 @@ public sealed class Campaign
         do
         {
             _cancelled.ThrowIfCancellationRequested();
-            Scene.Hold(Peace);
+            Scene.Hold(QuietPeriod);
             if (deck.Count == 0)
             {
                 // In turns: each kind comes before any comes again.
@@ -227,7 +227,7 @@ public sealed class Campaign
         }
     }
 
-    private void Audit(RealCluster cluster)
+    private void AuditReplicas(RealCluster cluster)
     {
         var audit = new ReplicaAudit(cluster, Topic);
         foreach (var problem in audit.WaitUntilIntact(audit.All()))
@@ -236,7 +236,7 @@ public sealed class Campaign
         }
     }
 
-    private static List<ReplicaLog> Read(RealCluster cluster, int partition, IEnumerable<int> replicas)
+    private static List<ReplicaLog> ReadReplicaLogs(RealCluster cluster, int partition, IEnumerable<int> replicas)
     {
         var logs = new List<ReplicaLog>();
         foreach (var id in replicas)
@@ -250,9 +250,9 @@ public sealed class Campaign
     private void ReportViolation(ViolationKind kind, int partition, string what)
     {
         var violation = new Violation(kind, partition, _clock.Elapsed, what);
-        lock (_accusations)
+        lock (_reportedViolations)
         {
-            _accusations.Add(violation);
+            _reportedViolations.Add(violation);
         }
 
         Print($"  {violation}");

@@ -10,11 +10,11 @@ internal sealed class CampaignLogs(string? folder, int nodes) : IDisposable
 {
     private readonly Dictionary<int, TextWriter> _nodes = folder is null ? [] : Enumerable.Range(1, nodes).ToDictionary(
         id => id,
-        id => Create(folder!, string.Create(CultureInfo.InvariantCulture, $"node-{id}.log")));
+        id => CreateLogFile(folder!, string.Create(CultureInfo.InvariantCulture, $"node-{id}.log")));
 
-    private readonly TextWriter? _writers = folder is null ? null : Create(folder, "writers.log");
+    private readonly TextWriter? _writers = folder is null ? null : CreateLogFile(folder, "writers.log");
 
-    private readonly TextWriter? _groups = folder is null ? null : Create(folder, "groups.log");
+    private readonly TextWriter? _groups = folder is null ? null : CreateLogFile(folder, "groups.log");
 
     /// <summary>Null where nothing is kept.</summary>
     public Action<string>? Group => _groups is null ? null : line => WriteTo(_groups, line);
@@ -56,6 +56,6 @@ internal sealed class CampaignLogs(string? folder, int nodes) : IDisposable
     private static void WriteTo(TextWriter? file, string line) =>
         file?.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{DateTime.UtcNow:HH:mm:ss.fff} {line}"));
 
-    private static TextWriter Create(string folder, string name) =>
+    private static TextWriter CreateLogFile(string folder, string name) =>
         TextWriter.Synchronized(new StreamWriter(Path.Combine(Directory.CreateDirectory(folder).FullName, name)) { AutoFlush = true });
 }

@@ -139,90 +139,90 @@ public sealed record FaultsOptions
 
             if (!name.StartsWith("--", StringComparison.Ordinal))
             {
-                throw Wrong($"'{name}' is no option.");
+                throw CreateUsageError($"'{name}' is no option.");
             }
 
             position++;
             if (position >= arguments.Count)
             {
-                throw Wrong($"The option {name} needs a value.");
+                throw CreateUsageError($"The option {name} needs a value.");
             }
 
-            options = options.With(name, arguments[position]);
+            options = options.WithOption(name, arguments[position]);
         }
 
         return options;
     }
 
-    private FaultsOptions With(string name, string value) => name switch
+    private FaultsOptions WithOption(string name, string value) => name switch
     {
-        "--seconds" => this with { Seconds = Integer(name, value, 1, MaxSeconds) },
-        "--faults" => this with { MinFaults = Integer(name, value, 0, int.MaxValue) },
-        "--seed" => this with { Seed = Integer(name, value, 0, int.MaxValue) },
-        "--nodes" => this with { Nodes = Integer(name, value, RealCluster.Replicas, MaxNodes) },
-        "--kinds" => this with { Kinds = [.. value.Split(',').SelectMany(KindsOf)] },
+        "--seconds" => this with { Seconds = ParseInteger(name, value, 1, MaxSeconds) },
+        "--faults" => this with { MinFaults = ParseInteger(name, value, 0, int.MaxValue) },
+        "--seed" => this with { Seed = ParseInteger(name, value, 0, int.MaxValue) },
+        "--nodes" => this with { Nodes = ParseInteger(name, value, RealCluster.Replicas, MaxNodes) },
+        "--kinds" => this with { Kinds = [.. value.Split(',').SelectMany(ExpandKindName)] },
         "--groups" => this with { HasAllGroups = IsAll(value) },
-        "--partitions" => this with { Partitions = Integer(name, value, 1, MaxPartitions) },
-        "--idle-partitions" => this with { IdlePartitions = Integer(name, value, 0, MaxIdlePartitions) },
-        "--writers" => this with { Writers = Integer(name, value, 1, 100) },
-        "--key-writers" => this with { KeyWriters = Integer(name, value, 0, 100) },
-        "--transactions" => this with { Transactions = Integer(name, value, 0, MaxCopiers) },
-        "--rate" => this with { Rate = Integer(name, value, 1, MaxRate) },
-        "--schedules" => this with { Schedules = Integer(name, value, 0, 100) },
-        "--value-bytes" => this with { ValueBytes = Integer(name, value, Checking.Value.Size, MaxValueBytes) },
-        "--acks" => this with { Acks = value switch { "1" => 1, "all" => -1, _ => throw Wrong($"--acks takes 1 or all, not '{value}'.") } },
+        "--partitions" => this with { Partitions = ParseInteger(name, value, 1, MaxPartitions) },
+        "--idle-partitions" => this with { IdlePartitions = ParseInteger(name, value, 0, MaxIdlePartitions) },
+        "--writers" => this with { Writers = ParseInteger(name, value, 1, 100) },
+        "--key-writers" => this with { KeyWriters = ParseInteger(name, value, 0, 100) },
+        "--transactions" => this with { Transactions = ParseInteger(name, value, 0, MaxCopiers) },
+        "--rate" => this with { Rate = ParseInteger(name, value, 1, MaxRate) },
+        "--schedules" => this with { Schedules = ParseInteger(name, value, 0, 100) },
+        "--value-bytes" => this with { ValueBytes = ParseInteger(name, value, Checking.Value.Size, MaxValueBytes) },
+        "--acks" => this with { Acks = value switch { "1" => 1, "all" => -1, _ => throw CreateUsageError($"--acks takes 1 or all, not '{value}'.") } },
         "--set" => this with { Settings = [.. Settings, value] },
-        "--mirror" => this with { Mirror = Trial(value) },
+        "--mirror" => this with { Mirror = ParseMirrorTrial(value) },
         "--source" => this with { SourceIsKafka = IsKafka(value) },
-        "--records" => this with { Records = Integer(name, value, MinRecords, int.MaxValue) },
+        "--records" => this with { Records = ParseInteger(name, value, MinRecords, int.MaxValue) },
         "--from" => this with { From = value },
         "--logs" => this with { Logs = value },
-        _ => throw Wrong($"Unknown option '{name}'."),
+        _ => throw CreateUsageError($"Unknown option '{name}'."),
     };
 
-    private static MirrorTrial Trial(string name) => name switch
+    private static MirrorTrial ParseMirrorTrial(string name) => name switch
     {
         "equal" => MirrorTrial.Equal,
         "moving" => MirrorTrial.Moving,
         "speed" => MirrorTrial.Speed,
-        _ => throw Wrong($"--mirror takes equal, moving or speed, not '{name}'."),
+        _ => throw CreateUsageError($"--mirror takes equal, moving or speed, not '{name}'."),
     };
 
     private static bool IsAll(string name) => name switch
     {
         "classic" => false,
         "all" => true,
-        _ => throw Wrong($"--groups takes classic or all, not '{name}'."),
+        _ => throw CreateUsageError($"--groups takes classic or all, not '{name}'."),
     };
 
     private static bool IsKafka(string name) => name switch
     {
         "kafka" => true,
         "milena" => false,
-        _ => throw Wrong($"--source takes kafka or milena, not '{name}'."),
+        _ => throw CreateUsageError($"--source takes kafka or milena, not '{name}'."),
     };
 
-    private static IEnumerable<string> KindsOf(string name) => name == DamageFaults.Name ? DamageFaults.All.Select(kind => kind.Name) : [Kind(name)];
+    private static IEnumerable<string> ExpandKindName(string name) => name == DamageFaults.Name ? DamageFaults.All.Select(kind => kind.Name) : [ValidateKindName(name)];
 
-    private static string Kind(string name)
+    private static string ValidateKindName(string name)
     {
         if (!FaultKind.All.Any(kind => kind.Name == name))
         {
-            throw Wrong($"'{name}' is no kind of fault.");
+            throw CreateUsageError($"'{name}' is no kind of fault.");
         }
 
         return name;
     }
 
-    private static int Integer(string name, string value, int min, int max)
+    private static int ParseInteger(string name, string value, int min, int max)
     {
         if (!int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number < min || number > max)
         {
-            throw Wrong($"{name} takes whole numbers from {min} to {max}, not '{value}'.");
+            throw CreateUsageError($"{name} takes whole numbers from {min} to {max}, not '{value}'.");
         }
 
         return number;
     }
 
-    private static FaultsException Wrong(string message) => new($"{message} Try: faults --help");
+    private static FaultsException CreateUsageError(string message) => new($"{message} Try: faults --help");
 }

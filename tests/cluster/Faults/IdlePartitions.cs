@@ -13,7 +13,7 @@ internal sealed class IdlePartitions
     private const double BytesPerMebibyte = 1 << 20;
 
     private readonly RealCluster _cluster;
-    private readonly Action<string> _say;
+    private readonly Action<string> _print;
     private readonly List<string> _topics = [];
 
     /// <summary>Creates the partitions, restarts all nodes cleanly, and prints each step's duration and the nodes' memory use.</summary>
@@ -22,23 +22,23 @@ internal sealed class IdlePartitions
     public IdlePartitions(RealCluster cluster, int count, Action<string> print)
     {
         _cluster = cluster;
-        _say = print;
+        _print = print;
         if (count > 0)
         {
-            Weigh("without idle partitions");
-            Timed($"{count} idle partitions made and in sync", () => Make(count));
-            Weigh($"with {count} idle partitions");
-            Timed("all nodes stopped in order", () => Parallel.ForEach(cluster.Nodes, node => node.Stop()));
-            Timed("all nodes started", () => cluster.Start());
-            Timed("in sync", WaitUntilAllInSync);
-            Weigh("after the start");
+            PrintMemoryUse("without idle partitions");
+            RunAndPrintDuration($"{count} idle partitions made and in sync", () => CreateIdleTopics(count));
+            PrintMemoryUse($"with {count} idle partitions");
+            RunAndPrintDuration("all nodes stopped in order", () => Parallel.ForEach(cluster.Nodes, node => node.Stop()));
+            RunAndPrintDuration("all nodes started", () => cluster.Start());
+            RunAndPrintDuration("in sync", WaitUntilAllInSync);
+            PrintMemoryUse("after the start");
         }
     }
 
     /// <exception cref="TimeoutException">They are not.</exception>
     public void WaitUntilAllInSync() => _topics.ForEach(_cluster.WaitUntilAllInSync);
 
-    private void Make(int count)
+    private void CreateIdleTopics(int count)
     {
         for (var made = 0; made < count; made += PerTopic)
         {
@@ -49,14 +49,14 @@ internal sealed class IdlePartitions
         }
     }
 
-    private void Timed(string what, Action act)
+    private void RunAndPrintDuration(string what, Action act)
     {
         var clock = Stopwatch.StartNew();
         act();
-        _say(string.Create(CultureInfo.InvariantCulture, $"{what} after {clock.Elapsed.TotalSeconds:F1} s"));
+        _print(string.Create(CultureInfo.InvariantCulture, $"{what} after {clock.Elapsed.TotalSeconds:F1} s"));
     }
 
-    private void Weigh(string when) => _say(string.Create(
+    private void PrintMemoryUse(string when) => _print(string.Create(
         CultureInfo.InvariantCulture,
         $"memory of each node {when}, in MiB: {string.Join(", ", _cluster.Nodes.Select(node => Math.Round(node.MemoryBytes / BytesPerMebibyte)))}"));
 }

@@ -21,12 +21,12 @@ public static class Report
     {
         output.WriteLine();
         output.WriteLine(
-            Line(
+            FormatLine(
                 "fault", "count", "acked", "lost", "dupl", "other", "silence: median", "p99", "max", "worst partition: median", "p99", "max",
                 "no commit: median", "max", "bar"));
         foreach (var kind in result.Outcomes.GroupBy(outcome => outcome.Fault.Kind))
         {
-            output.WriteLine(Row(kind.Key, [.. kind]));
+            output.WriteLine(FormatRow(kind.Key, [.. kind]));
         }
 
         output.WriteLine();
@@ -53,7 +53,7 @@ public static class Report
             : $"VIOLATIONS: {string.Join(", ", result.Violations.GroupBy(violation => violation.Kind).Select(kind => $"{kind.Count()} {kind.Key}"))}");
     }
 
-    private static string Row(FaultKind kind, IReadOnlyList<Outcome> outcomes)
+    private static string FormatRow(FaultKind kind, IReadOnlyList<Outcome> outcomes)
     {
         var anywhere = outcomes.Select(outcome => outcome.Silence.Length).ToList();
         var worst = outcomes.Select(outcome => outcome.WorstSilence.Length).ToList();
@@ -62,36 +62,36 @@ public static class Report
         var lost = violations.Count(violation => violation.Kind == ViolationKind.Lost);
         var duplicated = violations.Count(violation => violation.Kind == ViolationKind.Duplicated);
         var (ofAll, ofEach) = kind.Bar is { OfEach: true } ? ((Bar?)null, kind.Bar) : (kind.Bar, (Bar?)null);
-        return Line([
-            kind.Name, Text(outcomes.Count), Text(outcomes.Sum(outcome => outcome.Acknowledged)),
-            Text(lost), Text(duplicated), Text(violations.Count - lost - duplicated),
-            .. Times(anywhere, ofAll), .. Times(worst, ofEach), Time(Silence.Percentile(commits, 0.5), null), Time(commits.Max(), null),
+        return FormatLine([
+            kind.Name, FormatValue(outcomes.Count), FormatValue(outcomes.Sum(outcome => outcome.Acknowledged)),
+            FormatValue(lost), FormatValue(duplicated), FormatValue(violations.Count - lost - duplicated),
+            .. FormatPercentiles(anywhere, ofAll), .. FormatPercentiles(worst, ofEach), FormatTime(Silence.Percentile(commits, 0.5), null), FormatTime(commits.Max(), null),
             BarText(kind.Bar)]);
     }
 
-    private static IEnumerable<string> Times(List<TimeSpan> times, Bar? bar) =>
+    private static IEnumerable<string> FormatPercentiles(List<TimeSpan> times, Bar? bar) =>
     [
-        Time(Silence.Percentile(times, 0.5), bar?.Median),
-        Time(Silence.Percentile(times, 0.99), null),
-        Time(times.Max(), bar?.Max),
+        FormatTime(Silence.Percentile(times, 0.5), bar?.Median),
+        FormatTime(Silence.Percentile(times, 0.99), null),
+        FormatTime(times.Max(), bar?.Max),
     ];
 
     private static string BarText(Bar? bar) => bar switch
     {
         null => "-",
-        { OfEach: true } => $"each <= {Text(bar.Max)}",
-        { Median: { } median } => $"{Text(median)}, <= {Text(bar.Max)}",
-        _ => $"<= {Text(bar.Max)}",
+        { OfEach: true } => $"each <= {FormatValue(bar.Max)}",
+        { Median: { } median } => $"{FormatValue(median)}, <= {FormatValue(bar.Max)}",
+        _ => $"<= {FormatValue(bar.Max)}",
     };
 
-    private static string Time(TimeSpan time, TimeSpan? bar) =>
+    private static string FormatTime(TimeSpan time, TimeSpan? bar) =>
         string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:F2}{(time > bar ? "*" : "")}");
 
-    private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
+    private static string FormatValue(int number) => number.ToString(CultureInfo.InvariantCulture);
 
-    private static string Text(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:0.#}");
+    private static string FormatValue(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:0.#}");
 
-    private static string Line(params string[] cells) => string.Create(
+    private static string FormatLine(params string[] cells) => string.Create(
         CultureInfo.InvariantCulture,
         $"{cells[0],-18}{cells[1],6}{cells[2],9}{cells[3],7}{cells[4],6}{cells[5],7}{cells[6],17}{cells[7],8}{cells[8],8}{cells[9],25}{cells[10],8}{cells[11],8}{cells[12],19}{cells[13],8}   {cells[14]}");
 }

@@ -122,13 +122,13 @@ public sealed class PlainJsonTests
                 new JsonFormat(default, hasNumericDecimals: true).Begin().Add(null, value, line);
                 return Encoding.UTF8.GetString(line.WrittenSpan[..^1]);
             case "HTTP":
-                return RecordText.Of(value)!;
+                return RecordText.Format(value)!;
             case "Elasticsearch":
                 return DocumentValues.Json(compactsMaps: true).ToText(null, value);
             case "MQTT":
-                return Payload.TextOf(null, value);
+                return Payload.ToText(null, value);
             case "JDBC":
-                return JsonText.Of(value);
+                return JsonText.Serialize(value);
             default:
                 var row = new ValueWriter(namesElements: false).Write([("x", ColumnType.Parse("Dynamic"), value)]);
                 return Encoding.UTF8.GetString(row)["{\"x\":".Length..^"}\n".Length];

@@ -20,7 +20,7 @@ public sealed class RetryAfterTests
     [InlineData("ClickHouse")]
     public async Task A_sink_tells_the_worker_how_long(string kind)
     {
-        await using var service = await TestService.StartAsync(_ => Busy("120"));
+        await using var service = await TestService.StartAsync(_ => CreateBusyResponse("120"));
         var url = service.Address.ToString();
         (SinkConnector Connector, (string, string)[] Settings) sink = kind switch
         {
@@ -47,7 +47,7 @@ public sealed class RetryAfterTests
     [InlineData("soon", 0)]
     public async Task A_date_is_read_by_the_clock_of_the_service(string retryAfter, int seconds)
     {
-        await using var service = await TestService.StartAsync(_ => Busy(retryAfter));
+        await using var service = await TestService.StartAsync(_ => CreateBusyResponse(retryAfter));
         await using var source = await HttpSourceTests.SourceOf(service.Address).StartAsync();
 
         Assert.Equal(TimeSpan.FromSeconds(seconds), (await Assert.ThrowsAsync<RetriableException>(source.PollAsync)).RetryAfter);
@@ -76,7 +76,7 @@ public sealed class RetryAfterTests
         await using var service = await TestService.StartAsync(_ =>
         {
             times.Add(Stopwatch.GetTimestamp());
-            return times.Count == 1 ? Busy("1") : new TestResponse("{}");
+            return times.Count == 1 ? CreateBusyResponse("1") : new TestResponse("{}");
         });
         using var server = new SearchServer(new ElasticsearchSinkConnector().Config.Parse(new Dictionary<string, string?>
         {
@@ -92,6 +92,6 @@ public sealed class RetryAfterTests
         Assert.True(Stopwatch.GetElapsedTime(times[0], times[1]) > TimeSpan.FromSeconds(0.9));
     }
 
-    private static TestResponse Busy(string retryAfter) =>
+    private static TestResponse CreateBusyResponse(string retryAfter) =>
         new("busy", 429, "text/plain", ("Retry-After", retryAfter), ("Date", "Fri, 01 May 2020 12:00:00 GMT"));
 }

@@ -70,9 +70,9 @@ public sealed class AvroEvolutionTests
         for (var i = 0; i < 5; i++)
         {
             var data = new MemoryStream();
-            new GenericDatumWriter<object>(writer).Write(Datum(writer, random, 0)!, new BinaryEncoder(data));
+            new GenericDatumWriter<object>(writer).Write(GenerateDatum(writer, random, 0)!, new BinaryEncoder(data));
             data.Position = 0;
-            var judged = Judge(writer, reader, data);
+            var judged = ResolveWithApacheAvro(writer, reader, data);
             Assert.True(judged != null || isReaderOlder, "The judge does not read the data.");
 
             // This project's codec reads and writes the same bytes.
@@ -84,7 +84,7 @@ public sealed class AvroEvolutionTests
     }
 
     /// <returns>What was read, as data of the reader; null where the judge does not know how.</returns>
-    private static byte[]? Judge(Schema writer, Schema reader, MemoryStream data)
+    private static byte[]? ResolveWithApacheAvro(Schema writer, Schema reader, MemoryStream data)
     {
         object read;
         try
@@ -119,7 +119,7 @@ public sealed class AvroEvolutionTests
         _ => json.GetRawText(),
     };
 
-    private static object? Datum(Schema schema, Random random, int depth)
+    private static object? GenerateDatum(Schema schema, Random random, int depth)
     {
         if (depth > 200)
         {
@@ -130,20 +130,20 @@ public sealed class AvroEvolutionTests
         {
             case RecordSchema record:
                 var value = new GenericRecord(record);
-                record.Fields.ForEach(field => value.Add(field.Name, Datum(field.Schema, random, depth + 1)));
+                record.Fields.ForEach(field => value.Add(field.Name, GenerateDatum(field.Schema, random, depth + 1)));
                 return value;
             case EnumSchema symbols:
                 return new GenericEnum(symbols, symbols.Symbols[random.Next(symbols.Count)]);
             case FixedSchema bytes:
                 return new GenericFixed(bytes, new byte[bytes.Size]);
             case ArraySchema array:
-                return Enumerable.Range(0, random.Next(3)).Select(_ => Datum(array.ItemSchema, random, depth + 1)).ToArray();
+                return Enumerable.Range(0, random.Next(3)).Select(_ => GenerateDatum(array.ItemSchema, random, depth + 1)).ToArray();
             case MapSchema map:
-                return Enumerable.Range(0, random.Next(3)).ToDictionary(i => $"k{i}", _ => Datum(map.ValueSchema, random, depth + 1));
+                return Enumerable.Range(0, random.Next(3)).ToDictionary(i => $"k{i}", _ => GenerateDatum(map.ValueSchema, random, depth + 1));
             case UnionSchema union:
                 // A branch without parts ends a recursion.
                 var end = Math.Max(0, union.Schemas.ToList().FindIndex(branch => branch.Tag < Schema.Type.Record));
-                return Datum(union[depth > 12 ? end : random.Next(union.Count)], random, depth + 1);
+                return GenerateDatum(union[depth > 12 ? end : random.Next(union.Count)], random, depth + 1);
             default:
                 return schema.Tag switch
                 {

@@ -14,11 +14,11 @@ public sealed class PatternTimeoutTests
     {
         var random = new Random(1);
         var names = Enumerable.Range(0, Count).Select(_ => string.Concat(Enumerable.Range(0, 3000).Select(_ => random.Next(2) == 0 ? 'a' : 'b')));
-        var reader = ObjectWith("patternProperties", Enumerable.Range(0, Count).Select(number => $"(.*a.{{400}}c{number})"));
-        Assert.Equal(["The schemas are too large to be compared."], reader.FindProblemsReading(ObjectWith("properties", names)));
+        var reader = CreateObjectSchema("patternProperties", Enumerable.Range(0, Count).Select(number => $"(.*a.{{400}}c{number})"));
+        Assert.Equal(["The schemas are too large to be compared."], reader.FindProblemsReading(CreateObjectSchema("properties", names)));
     }
 
-    private static ParsedSchema ObjectWith(string keyword, IEnumerable<string> members)
+    private static ParsedSchema CreateObjectSchema(string keyword, IEnumerable<string> members)
     {
         var schemas = string.Join(',', members.Select(member => $$""" "{{member}}":{"type":"string"}"""));
         return ParsedSchema.Parse(SchemaFormat.Json, $$"""{"type":"object","additionalProperties":false,"{{keyword}}":{ {{schemas}} } }""");

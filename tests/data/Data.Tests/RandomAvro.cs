@@ -17,7 +17,7 @@ internal sealed class RandomAvro(Random random)
         for (var i = random.Next(1, 5); i > 0; i--)
         {
             // Records are recursive through unions, as lists and trees are.
-            var type = random.Next(8) == 0 ? new JsonArray("null", name) : Type(depth - 1);
+            var type = random.Next(8) == 0 ? new JsonArray("null", name) : GenerateType(depth - 1);
             fields.Add(new JsonObject { ["name"] = $"f{_names++}", ["type"] = type });
         }
 
@@ -30,18 +30,18 @@ internal sealed class RandomAvro(Random random)
         var evolved = schema.DeepClone();
         for (var changes = random.Next(1, 4); changes > 0; changes--)
         {
-            var places = Objects(evolved).ToList();
+            var places = EnumerateTypedObjects(evolved).ToList();
             Change(places[random.Next(places.Count)]);
         }
 
         return evolved;
     }
 
-    private JsonNode Type(int depth) => (depth <= 0 ? 0 : random.Next(9)) switch
+    private JsonNode GenerateType(int depth) => (depth <= 0 ? 0 : random.Next(9)) switch
     {
         0 or 1 or 2 => Primitives[random.Next(1, Primitives.Length)],
-        3 => new JsonObject { ["type"] = "array", ["items"] = Type(depth - 1) },
-        4 => new JsonObject { ["type"] = "map", ["values"] = Type(depth - 1) },
+        3 => new JsonObject { ["type"] = "array", ["items"] = GenerateType(depth - 1) },
+        4 => new JsonObject { ["type"] = "map", ["values"] = GenerateType(depth - 1) },
         5 => new JsonObject { ["type"] = "enum", ["name"] = $"E{_names++}", ["symbols"] = new JsonArray("A", "B", "C") },
         6 => new JsonObject { ["type"] = "fixed", ["name"] = $"F{_names++}", ["size"] = random.Next(1, 4) },
         7 => Record(depth - 1),
@@ -57,7 +57,7 @@ internal sealed class RandomAvro(Random random)
                 var change = random.Next(5);
                 if (change == 0)
                 {
-                    fields.Insert(random.Next(fields.Count + 1), AddedField());
+                    fields.Insert(random.Next(fields.Count + 1), GenerateField());
                 }
                 else if (change == 1 && fields.Count > 0)
                 {
@@ -99,7 +99,7 @@ internal sealed class RandomAvro(Random random)
         }
     }
 
-    private JsonObject AddedField()
+    private JsonObject GenerateField()
     {
         var (type, value) = random.Next(6) switch
         {
@@ -154,10 +154,10 @@ internal sealed class RandomAvro(Random random)
         };
     }
 
-    private static IEnumerable<JsonObject> Objects(JsonNode? node) => node switch
+    private static IEnumerable<JsonObject> EnumerateTypedObjects(JsonNode? node) => node switch
     {
-        JsonObject type => type.Select(member => member.Value).SelectMany(Objects).Prepend(type).Where(found => found.ContainsKey("type")),
-        JsonArray array => array.SelectMany(Objects),
+        JsonObject type => type.Select(member => member.Value).SelectMany(EnumerateTypedObjects).Prepend(type).Where(found => found.ContainsKey("type")),
+        JsonArray array => array.SelectMany(EnumerateTypedObjects),
         _ => [],
     };
 }

@@ -53,7 +53,7 @@ internal sealed class RandomJsonSchema(Random random)
         var evolved = schema.DeepClone().AsObject();
         for (var changes = random.Next(1, 3); changes > 0; changes--)
         {
-            var places = Schemas(evolved).ToList();
+            var places = EnumerateSchemas(evolved).ToList();
             Change(places[random.Next(places.Count)]);
         }
 
@@ -161,7 +161,7 @@ internal sealed class RandomJsonSchema(Random random)
         }
     }
 
-    private static IEnumerable<JsonObject> Schemas(JsonObject schema) =>
-        (schema["properties"]?.AsObject().Select(property => property.Value) ?? []).Append(schema["items"]).OfType<JsonObject>().SelectMany(Schemas)
+    private static IEnumerable<JsonObject> EnumerateSchemas(JsonObject schema) =>
+        (schema["properties"]?.AsObject().Select(property => property.Value) ?? []).Append(schema["items"]).OfType<JsonObject>().SelectMany(EnumerateSchemas)
             .Prepend(schema);
 }

@@ -17,9 +17,9 @@ internal sealed class RandomProtobuf(Random random)
     public sealed record Schema(IReadOnlyList<Field> M, IReadOnlyList<Field> N)
     {
         public override string ToString() =>
-            $"syntax = \"proto3\"; enum E {{ A = 0; B = 1; C = -1; }} message M {{ {Text(M)} }} message N {{ {Text(N)} }}";
+            $"syntax = \"proto3\"; enum E {{ A = 0; B = 1; C = -1; }} message M {{ {FormatFields(M)} }} message N {{ {FormatFields(N)} }}";
 
-        private static string Text(IReadOnlyList<Field> fields)
+        private static string FormatFields(IReadOnlyList<Field> fields)
         {
             var members = fields.Where(field => field.Label == "oneof").Select(field => $"{field.Type} f{field.Number} = {field.Number};").ToList();
             var text = string.Join(' ', fields.Where(field => field.Label != "oneof").Select(FormatField));
@@ -33,7 +33,7 @@ internal sealed class RandomProtobuf(Random random)
         }
     }
 
-    public Schema Make() => new(Fields(), Fields());
+    public Schema Make() => new(GenerateFields(), GenerateFields());
 
     public Schema Evolve(Schema schema) => random.Next(3) == 0 ? schema with { N = Change(schema.N) } : schema with { M = Change(schema.M) };
 
@@ -50,10 +50,10 @@ internal sealed class RandomProtobuf(Random random)
 
             data[$"f{field.Number}"] = field.Label switch
             {
-                "repeated" => new JsonArray([.. Enumerable.Range(0, random.Next(3)).Select(_ => Value(schema, field.Type, depth))]),
+                "repeated" => new JsonArray([.. Enumerable.Range(0, random.Next(3)).Select(_ => GenerateValue(schema, field.Type, depth))]),
                 "map" =>
-                    new JsonObject(Enumerable.Range(0, random.Next(3)).Select(i => KeyValuePair.Create($"k{i}", Value(schema, field.Type, depth)))),
-                _ => Value(schema, field.Type, depth),
+                    new JsonObject(Enumerable.Range(0, random.Next(3)).Select(i => KeyValuePair.Create($"k{i}", GenerateValue(schema, field.Type, depth)))),
+                _ => GenerateValue(schema, field.Type, depth),
             };
         }
 
@@ -63,7 +63,7 @@ internal sealed class RandomProtobuf(Random random)
             data.Any(member => fields.Any(other => other.Label == "oneof" && member.Key == $"f{other.Number}"));
     }
 
-    private JsonNode? Value(Schema schema, string type, int depth) => type switch
+    private JsonNode? GenerateValue(Schema schema, string type, int depth) => type switch
     {
         "M" => Data(schema, schema.M, depth + 1),
         "N" => Data(schema, schema.N, depth + 1),
@@ -80,7 +80,7 @@ internal sealed class RandomProtobuf(Random random)
         _ => -random.Next(),
     };
 
-    private IReadOnlyList<Field> Fields() => [.. Enumerable.Range(1, random.Next(1, 7)).Select(number => NewField(number * 50))];
+    private IReadOnlyList<Field> GenerateFields() => [.. Enumerable.Range(1, random.Next(1, 7)).Select(number => NewField(number * 50))];
 
     private Field NewField(int number) =>
         new(number, Types[random.Next(Types.Length)], new[] { "", "", "optional", "repeated", "map", "oneof" }[random.Next(6)]);

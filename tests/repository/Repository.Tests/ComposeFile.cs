@@ -26,13 +26,13 @@ internal static class ComposeFile
             .Where(need => (string?)need.Value!["condition"] == "service_completed_successfully").Select(need => need.Key).Distinct().ToList();
         first.ForEach(name => Complete(host, path, name));
         return services.Where(service => !first.Contains(service.Key))
-            .ToDictionary(service => service.Key, service => host.Start(SpecOf(host, service.Key, service.Value!)));
+            .ToDictionary(service => service.Key, service => host.Start(CreateContainerSpec(host, service.Key, service.Value!)));
     }
 
     /// <summary>Runs one service to its end.</summary>
     public static void Complete(ContainerHost host, string path, string service)
     {
-        var container = host.Start(SpecOf(host, service, Read(path)[service]!));
+        var container = host.Start(CreateContainerSpec(host, service, Read(path)[service]!));
         Assert.True(container.WaitForExit() == 0, container.Text);
     }
 
@@ -44,7 +44,7 @@ internal static class ComposeFile
         return JsonNode.Parse(json.Replace("$$", "$", StringComparison.Ordinal))!["services"]!.AsObject();
     }
 
-    private static ContainerSpec SpecOf(ContainerHost host, string name, JsonNode service)
+    private static ContainerSpec CreateContainerSpec(ContainerHost host, string name, JsonNode service)
     {
         string[] command = [.. WordsOf(service["entrypoint"]), .. WordsOf(service["command"])];
         return new ContainerSpec(name)

@@ -30,7 +30,7 @@ public sealed class ComposeTests
     [SkippableFact]
     public void Three_nodes_become_a_cluster_that_the_machine_and_containers_reach()
     {
-        using var host = Up(Checkout.PathOf("deploy", "compose", "compose.yaml"));
+        using var host = StartServices(Checkout.PathOf("deploy", "compose", "compose.yaml"));
         host.Await("for port in 9404 9405 9406; do curl -fsS localhost:$port/health/ready; done");
         AssertServes(host, "-b localhost:9093");
         host.Connect("client");
@@ -42,7 +42,7 @@ public sealed class ComposeTests
     public void The_cluster_with_TLS_lets_in_only_those_that_log_in_and_keeps_its_passwords_at_the_next_start()
     {
         var file = Checkout.PathOf("deploy", "compose", "compose.tls.yaml");
-        using var host = Up(file);
+        using var host = StartServices(file);
         host.Run("cp volumes/secured/clients/* .");
         AssertServes(host, "-F librdkafka.properties");
         Assert.Contains("probe", host.Run("milena topic list --config client.properties"), StringComparison.Ordinal);
@@ -56,7 +56,7 @@ public sealed class ComposeTests
     [SkippableFact]
     public void Separate_services_work_on_the_records_of_the_brokers_and_keep_none_themselves()
     {
-        using var host = Up(Checkout.PathOf("deploy", "compose", "compose.services.yaml"));
+        using var host = StartServices(Checkout.PathOf("deploy", "compose", "compose.services.yaml"));
         AssertServes(host, "-b localhost:9094");
         host.Await("curl -fsS localhost:8082/topics | grep probe; curl -fsS localhost:8083/connectors; curl -fsS localhost:9021");
         host.Await("""milena sql -e "CREATE STREAM IF NOT EXISTS s (n INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO', PARTITIONS=10);" """);
@@ -80,7 +80,7 @@ public sealed class ComposeTests
         var sources = Environment.GetEnvironmentVariable("KAFKA_SOURCES");
         Skip.If(string.IsNullOrEmpty(sources), "KAFKA_SOURCES names no working copy of Apache Kafka.");
         var file = $"{sources}/docker/examples/docker-compose-files/{example}/docker-compose.yml";
-        using var host = Up(file);
+        using var host = StartServices(file);
         var options = $"--server localhost:{port}{(hasTls ? " --config docker/examples/fixtures/client-secrets/client-ssl.properties" : "")}";
         host.Run($"ln -s '{sources}/docker' docker");
         host.Await($"milena topic create probe --if-not-exists --replicas {ComposeFile.Read(file).Count} {options}");
@@ -88,7 +88,7 @@ public sealed class ComposeTests
         host.Run("grep -q cluster.id=4L6g3nShT-eMCtK--X86sw $(find root-* -name meta.properties)");
     }
 
-    private static ContainerHost Up(string file)
+    private static ContainerHost StartServices(string file)
     {
         Skip.IfNot(TestProfile.IsNightly, "it starts several nodes; PROFILE=nightly has it");
         Clients.Need("kcat", "apt-get install kcat");

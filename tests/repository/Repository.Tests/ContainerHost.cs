@@ -97,7 +97,7 @@ internal sealed class ContainerHost : IDisposable
         var root = Path.Combine(Folder, $"root-{_programs.Count}");
         Clients.Run("cp", null, ["-al", _image.Root, root]);
         var launch = _image.Launch(root, container with { Mounts = [new(Hosts, "/etc/hosts", IsReadOnly: true), .. container.Mounts] });
-        var program = Keep(new RunningProgram(["nsenter", "-n", "-t", _known[container.Name].Network, .. launch]));
+        var program = TrackForDisposal(new RunningProgram(["nsenter", "-n", "-t", _known[container.Name].Network, .. launch]));
         _pidFiles[program] = Path.Combine(root, "pid");
         return program;
     }
@@ -111,7 +111,7 @@ internal sealed class ContainerHost : IDisposable
     }
 
     /// <summary>Starts a program of the machine.</summary>
-    public RunningProgram Start(params string[] command) => Keep(new RunningProgram(OnMachine(command)));
+    public RunningProgram Start(params string[] command) => TrackForDisposal(new RunningProgram(OnMachine(command)));
 
     /// <summary>Runs commands on the machine, which has <c>milena</c> on its path.</summary>
     public string Run(string script) => Clients.Run("env", null, OnMachine("bash", "-ec", script));
@@ -146,12 +146,12 @@ internal sealed class ContainerHost : IDisposable
     /// <returns>The id of a process that holds the network, and that ends with the tests' process.</returns>
     private string NewNetwork()
     {
-        var holder = Keep(new RunningProgram("unshare", "--net", "sh", "-c", "echo network; exec cat"));
+        var holder = TrackForDisposal(new RunningProgram("unshare", "--net", "sh", "-c", "echo network; exec cat"));
         holder.AwaitOutput("network\n");
         return holder.Id.ToString(CultureInfo.InvariantCulture);
     }
 
-    private RunningProgram Keep(RunningProgram program)
+    private RunningProgram TrackForDisposal(RunningProgram program)
     {
         _programs.Add(program);
         return program;

@@ -14,11 +14,11 @@ internal sealed class ContainerImage
     public ContainerImage(string folder)
     {
         Root = Directory.CreateDirectory(folder).FullName;
-        Shell("mkdir -p etc usr/local/bin && mkdir -m 1777 tmp");
+        RunShell("mkdir -p etc usr/local/bin && mkdir -m 1777 tmp");
         var lines = File.ReadAllLines(Checkout.PathOf("deploy", "image", "Dockerfile"));
         foreach (var line in lines[(Array.FindLastIndex(lines, line => line.StartsWith("FROM ", StringComparison.Ordinal)) + 1)..])
         {
-            CarryOut(line);
+            RunInstruction(line);
         }
     }
 
@@ -43,7 +43,7 @@ internal sealed class ContainerImage
         .. container.Command ?? Command,
     ];
 
-    private void CarryOut(string line)
+    private void RunInstruction(string line)
     {
         switch (line.Split(' '))
         {
@@ -51,15 +51,15 @@ internal sealed class ContainerImage
                 break;
             case ["COPY", "--from=build", _, var target]:
                 // Links spare the copy where both are on one file system.
-                Shell("""mkdir -p ".$2" && { cp -al "$1/." ".$2" || cp -a "$1/." ".$2"; }""", Path.GetDirectoryName(NodeProcess.Program)!, target);
+                RunShell("""mkdir -p ".$2" && { cp -al "$1/." ".$2" || cp -a "$1/." ".$2"; }""", Path.GetDirectoryName(NodeProcess.Program)!, target);
                 break;
             case ["COPY", var mode, var source, var target] when mode.StartsWith("--chmod=", StringComparison.Ordinal):
-                Shell("""install -D -m "$1" "$2" ".$3" """, mode.Split('=')[1], Checkout.PathOf(source), target);
+                RunShell("""install -D -m "$1" "$2" ".$3" """, mode.Split('=')[1], Checkout.PathOf(source), target);
                 break;
             case ["RUN", ..]:
                 Clients.Run("env", null, Launch(Root, new ContainerSpec("build") { Command = ["sh", "-c", line["RUN ".Length..]] }));
                 // The copies of the image must not share these files.
-                Shell("rm pid && rm -r dev");
+                RunShell("rm pid && rm -r dev");
                 break;
             case ["ENV", .. var variables]:
                 Array.ForEach(variables, variable => Variables[variable.Split('=')[0]] = variable.Split('=', 2)[1]);
@@ -78,5 +78,5 @@ internal sealed class ContainerImage
         }
     }
 
-    private void Shell(string script, params string[] arguments) => Clients.Run("env", null, ["-C", Root, "sh", "-ec", script, "sh", .. arguments]);
+    private void RunShell(string script, params string[] arguments) => Clients.Run("env", null, ["-C", Root, "sh", "-ec", script, "sh", .. arguments]);
 }

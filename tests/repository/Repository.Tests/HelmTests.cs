@@ -86,7 +86,7 @@ public sealed class HelmTests
             host.Publish((int)port["nodePort"]!, target ?? names[0], (int)port["targetPort"]!);
         }
 
-        names.ForEach(name => host.Start(PodOf(host, name, pod)));
+        names.ForEach(name => host.Start(CreatePodSpec(host, name, pod)));
         var kcat = $"kcat -b {ContainerHost.Address}:30090";
         host.Await($"{kcat} -L | grep ' 3 brokers'");
         var brokers = host.Run($"{kcat} -L");
@@ -120,7 +120,7 @@ public sealed class HelmTests
             """);
     }
 
-    private static ContainerSpec PodOf(ContainerHost host, string name, JsonNode pod)
+    private static ContainerSpec CreatePodSpec(ContainerHost host, string name, JsonNode pod)
     {
         var container = pod["containers"]![0]!;
         return new ContainerSpec(name)

@@ -12,7 +12,7 @@ public sealed partial class LinkTests
     public void Each_relative_link_leads_to_a_file_and_each_anchor_to_a_heading()
     {
         var links = Folders.SelectMany(folder => PagesBelow(Checkout.PathOf(folder))).Concat(Directory.EnumerateFiles(Checkout.Root, "*.md"))
-            .SelectMany(page => Link().Matches(CodeSpan().Replace(ProseOf(page), "")).Select(link => (Page: page, Link: link))).ToList();
+            .SelectMany(page => Link().Matches(CodeSpan().Replace(ReadProse(page), "")).Select(link => (Page: page, Link: link))).ToList();
         Assert.Contains(links, link => link.Link.Groups["anchor"].Success);
         var broken = links.Where(link => !Resolves(link.Page, link.Link))
             .Select(link => $"{Path.GetRelativePath(Checkout.Root, link.Page)}: {link.Link.Value[1..]}").ToList();
@@ -23,12 +23,12 @@ public sealed partial class LinkTests
     public void The_index_links_every_page_of_the_manual()
     {
         var index = Checkout.PathOf("docs", "README.md");
-        var linked = Link().Matches(ProseOf(index)).Select(link => TargetOf(index, link)).Append(index);
+        var linked = Link().Matches(ReadProse(index)).Select(link => ResolveTarget(index, link)).Append(index);
         var missing = PagesBelow(Checkout.PathOf("docs")).Except(linked).Select(page => Path.GetRelativePath(Checkout.Root, page)).ToList();
         Assert.True(missing.Count == 0, $"docs/README.md lacks these pages:\n{string.Join('\n', missing)}");
     }
 
-    private static string TargetOf(string page, Match link)
+    private static string ResolveTarget(string page, Match link)
     {
         var path = link.Groups["path"].Value;
         return path.Length == 0 ? page : Path.GetFullPath(path, Path.GetDirectoryName(page)!);
@@ -36,17 +36,17 @@ public sealed partial class LinkTests
 
     private static bool Resolves(string page, Match link)
     {
-        var target = TargetOf(page, link);
+        var target = ResolveTarget(page, link);
         return link.Groups["anchor"] is { Success: true } anchor
-            ? File.Exists(target) && AnchorsOf(target).Contains(anchor.Value)
+            ? File.Exists(target) && ListAnchors(target).Contains(anchor.Value)
             : Path.Exists(target);
     }
 
     /// <summary>As GitHub makes them of headings: small letters, no punctuation, and a hyphen for each space.</summary>
-    private static IEnumerable<string> AnchorsOf(string page) => Heading().Matches(ProseOf(page))
+    private static IEnumerable<string> ListAnchors(string page) => Heading().Matches(ReadProse(page))
         .Select(heading => Punctuation().Replace(heading.Groups[1].Value.ToLowerInvariant(), "").Replace(' ', '-'));
 
-    private static string ProseOf(string page) => Fenced().Replace(File.ReadAllText(page).ReplaceLineEndings("\n"), "");
+    private static string ReadProse(string page) => Fenced().Replace(File.ReadAllText(page).ReplaceLineEndings("\n"), "");
 
     private static IEnumerable<string> PagesBelow(string folder) => Directory.EnumerateDirectories(folder)
         .Where(below => Path.GetFileName(below) is not ("bin" or "obj" or "node_modules"))

@@ -19,11 +19,11 @@ public sealed partial class LogTests
         using var client = new WireClient("127.0.0.1", node.Port);
         client.CreateTopic(Topic);
         Assert.Equal(0, node.Stop());
-        Assert.Empty(FailureOf(node));
+        Assert.Empty(GetFailureLines(node));
         Assert.Matches("This node stops.*\n.*This node has stopped", node.Output);
         node.Start();
         Assert.Equal(0, node.Stop());
-        Assert.Empty(FailureOf(node));
+        Assert.Empty(GetFailureLines(node));
     }
 
     [Fact]
@@ -91,8 +91,8 @@ public sealed partial class LogTests
             }
 
             node.AwaitOutput("No space left on device");
-            Assert.Contains(FailureOf(node), line => line.Contains("until a shortage ends", StringComparison.Ordinal));
-            Assert.All(FailureOf(node), line => Assert.Contains(" Warning ", line, StringComparison.Ordinal));
+            Assert.Contains(GetFailureLines(node), line => line.Contains("until a shortage ends", StringComparison.Ordinal));
+            Assert.All(GetFailureLines(node), line => Assert.Contains(" Warning ", line, StringComparison.Ordinal));
             Assert.True(node.IsRunning);
         }
         finally
@@ -113,7 +113,7 @@ public sealed partial class LogTests
     }) as ProduceResponse)?.Responses[0].PartitionResponses[0].ErrorCode;
 
     /// <summary>Its lines above information, and those of stack traces.</summary>
-    private static IEnumerable<string> FailureOf(NodeProcess node) => node.Output.Split('\n').Where(line => Failure().IsMatch(line));
+    private static IEnumerable<string> GetFailureLines(NodeProcess node) => node.Output.Split('\n').Where(line => Failure().IsMatch(line));
 
     [GeneratedRegex(@"^\S+ (Warning|Error|Critical) |^   at ")]
     private static partial Regex Failure();

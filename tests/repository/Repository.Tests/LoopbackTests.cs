@@ -32,7 +32,7 @@ public sealed class LoopbackTests : IDisposable
 
         string[] hosts = hasIPv6 ? ["127.0.0.1", "[::1]"] : ["127.0.0.1"];
         var expected = hosts.SelectMany(_ => Ports, (host, port) => $"{host}:{port}").Append($"127.0.0.1:{Akka}").ToHashSet();
-        Wait.Until(() => expected.SetEquals(Listening()), () => $"all ports are bound; these are: {string.Join(' ', Listening())}");
+        Wait.Until(() => expected.SetEquals(ListBoundAddresses()), () => $"all ports are bound; these are: {string.Join(' ', ListBoundAddresses())}");
         foreach (var host in hosts)
         {
             // The first bytes of the responses to an HTTP request, to ApiVersions, and to PostgreSQL's request for TLS.
@@ -45,7 +45,7 @@ public sealed class LoopbackTests : IDisposable
     private string RunBesideNode(string script) =>
         ExternalProgram.Run("nsenter", "--target", $"{_node.ProcessId}", "--user", "--net", "--preserve-credentials", "bash", "-c", script).Output;
 
-    private IEnumerable<string> Listening() => RunBesideNode("ss --listening --tcp --numeric --no-header")
+    private IEnumerable<string> ListBoundAddresses() => RunBesideNode("ss --listening --tcp --numeric --no-header")
         .Split('\n', StringSplitOptions.RemoveEmptyEntries)
         .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[3])
         .Select(address => address.Replace("[::ffff:127.0.0.1]", "127.0.0.1", StringComparison.Ordinal));

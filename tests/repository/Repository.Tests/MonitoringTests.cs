@@ -42,7 +42,7 @@ public sealed partial class MonitoringTests : IDisposable
         Assert.Equal(names.Distinct(), names);
 
         var port = await StartPrometheusAsync(metrics);
-        foreach (var expression in Expressions())
+        foreach (var expression in ReadExpressions())
         {
             // "up" and what the dashboard fills in are Prometheus' own.
             Assert.All(Name().Matches(expression).Select(match => match.Value), name => Assert.Contains(name, names));
@@ -70,7 +70,7 @@ public sealed partial class MonitoringTests : IDisposable
         _folder.Delete(recursive: true);
     }
 
-    private static IEnumerable<string> Expressions()
+    private static IEnumerable<string> ReadExpressions()
     {
         var folder = Path.Combine(AppContext.BaseDirectory, "deploy", "monitoring");
         foreach (Match rule in Rule().Matches(File.ReadAllText(Path.Combine(folder, "alerts.yml"))))

@@ -97,7 +97,7 @@ public sealed class PackagePageTests
             Path.Combine(runtime.Parent!.Parent!.FullName, "Microsoft.AspNetCore.App"), $"{Environment.Version.Major}.*").Max()!;
         var files = Directory.GetFiles(runtime.FullName, "System*.dll").Append(Path.Combine(runtime.FullName, "netstandard.dll"))
             .Concat(isWeb || projects is ["Testing"] ? Directory.GetFiles(web, "Microsoft.*.dll") : [])
-            .Concat(projects.SelectMany(LibrariesOf))
+            .Concat(projects.SelectMany(ListLibraries))
             .Where(file => !file.EndsWith(".Native.dll", StringComparison.Ordinal))
             .DistinctBy(Path.GetFileName);
         var usings = CSharpProgram.ImplicitUsings + (isWeb ? WebUsings : "");
@@ -113,7 +113,7 @@ public sealed class PackagePageTests
         return compilation;
     }
 
-    private static IEnumerable<string> LibrariesOf(string project)
+    private static IEnumerable<string> ListLibraries(string project)
     {
         var assets = JsonNode.Parse(File.ReadAllText(Checkout.InProject(project, "obj", "project.assets.json")))!;
         var cache = assets["packageFolders"]!.AsObject().First().Key;

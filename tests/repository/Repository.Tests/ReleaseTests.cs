@@ -51,8 +51,8 @@ public sealed class ReleaseTests : IDisposable
         Assert.Contains(MainVersion, Shell($"DOTNET_BUNDLE_EXTRACT_BASE_DIR={_folder} ./{name} --version"), StringComparison.Ordinal);
 
         var tool = Path.Combine(release, $"milena.{MainVersion}.nupkg");
-        var libraries = Read(tool, "milena.deps.json");
-        AssertNoticeCovers(libraries, Read(tool, Notice));
+        var libraries = ReadPackageEntry(tool, "milena.deps.json");
+        AssertNoticeCovers(libraries, ReadPackageEntry(tool, Notice));
         AssertNoticeCovers(libraries, Shell($"tar -xzOf {name}.tar.gz {name}/{Notice}"));
         AssertNoticeCovers(libraries, Shell($"dpkg-deb --fsys-tarfile milena_{MainVersion}_*.deb | tar -xO ./opt/milena/{Notice}"));
         AssertNoticeCovers(libraries, Shell($"rpm2archive - <$(echo milena-{MainVersion}-1.*.rpm) | tar -xzO ./opt/milena/{Notice}"));
@@ -67,9 +67,9 @@ public sealed class ReleaseTests : IDisposable
         }
 
         var buildTool = Path.Combine(release, $"Milena.Schemas.Build.{MainVersion}.nupkg");
-        AssertNoticeCovers(Read(buildTool, "Milena.Schemas.Build.deps.json"), Read(buildTool, Notice));
+        AssertNoticeCovers(ReadPackageEntry(buildTool, "Milena.Schemas.Build.deps.json"), ReadPackageEntry(buildTool, Notice));
         var testing = Path.Combine(release, $"Milena.Testing.{MainVersion}.nupkg");
-        Assert.Contains("\nMudBlazor ", Read(testing, Notice), StringComparison.Ordinal);
+        Assert.Contains("\nMudBlazor ", ReadPackageEntry(testing, Notice), StringComparison.Ordinal);
 
         var whole = Shell($"cat {Notice}");
         AssertNoticeCovers(libraries, whole);
@@ -102,7 +102,7 @@ public sealed class ReleaseTests : IDisposable
         });
     }
 
-    private static string Read(string package, string name)
+    private static string ReadPackageEntry(string package, string name)
     {
         using var zip = ZipFile.OpenRead(package);
         using var reader = new StreamReader(zip.Entries.Single(entry => entry.Name == name).Open());

@@ -24,7 +24,7 @@ public sealed class SecuredClusterTests : IDisposable
     [Fact]
     public async Task The_administrator_logs_in_at_a_cluster_of_three_and_at_its_services_and_others_do_not()
     {
-        await MilenaAsync("secure", "init", _folder);
+        await RunSuccessfullyAsync("secure", "init", _folder);
         var ports = FreePorts.InARow(6);
         var cluster = FreePorts.InARow(6);
         await Task.WhenAll(Enumerable.Range(1, 3).Select(number => StartAsync(number, ports, cluster)));
@@ -52,12 +52,12 @@ public sealed class SecuredClusterTests : IDisposable
         await Wait.UntilAsync(
             async () =>
             {
-                status = await SubjectsAsync(http, password, ports + 3);
+                status = await RequestSubjectsAsync(http, password, ports + 3);
                 return status < HttpStatusCode.InternalServerError;
             },
             () => $"the registry knows its cluster: {status}");
         Assert.Equal(HttpStatusCode.OK, status);
-        Assert.Equal(HttpStatusCode.Unauthorized, await SubjectsAsync(http, "guessed", ports + 3));
+        Assert.Equal(HttpStatusCode.Unauthorized, await RequestSubjectsAsync(http, "guessed", ports + 3));
 
         // The services have the rights that they need, and the commands trust their certificates.
         string[] worker = ["--worker", $"https://127.0.0.1:{ports + 4}", "--config", "client.properties"];
@@ -75,14 +75,14 @@ public sealed class SecuredClusterTests : IDisposable
         await File.WriteAllTextAsync(
             Path.Combine(_folder, "plain.properties"),
             (await File.ReadAllTextAsync(Path.Combine(_folder, "client.properties"))).Replace("SCRAM-SHA-512", "PLAIN", StringComparison.Ordinal));
-        await MilenaAsync("topic", "list", "--server", server, "--config", "plain.properties");
+        await RunSuccessfullyAsync("topic", "list", "--server", server, "--config", "plain.properties");
 
         var before = await File.ReadAllTextAsync(Path.Combine(_folder, "node-2.pem"));
-        await MilenaAsync("secure", "renew", _folder);
+        await RunSuccessfullyAsync("secure", "renew", _folder);
         Assert.NotEqual(before, await File.ReadAllTextAsync(Path.Combine(_folder, "node-2.pem")));
     }
 
-    private static async Task<HttpStatusCode> SubjectsAsync(HttpClient http, string password, int port)
+    private static async Task<HttpStatusCode> RequestSubjectsAsync(HttpClient http, string password, int port)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, $"https://127.0.0.1:{port}/subjects");
         request.Headers.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"admin:{password}")));
@@ -122,7 +122,7 @@ public sealed class SecuredClusterTests : IDisposable
     private async Task UntilPrintedAsync(string pattern, string[] arguments) =>
         await Wait.UntilAsync(() => RunAsync(arguments), result => Regex.IsMatch(result.Output, pattern), expected: pattern);
 
-    private async Task MilenaAsync(params string[] arguments) => (await RunAsync(arguments)).EnsureSuccess();
+    private async Task RunSuccessfullyAsync(params string[] arguments) => (await RunAsync(arguments)).EnsureSuccess();
 
     private Task<ProgramResult> RunAsync(string[] arguments) =>
         ExternalProgram.RunAsync(new ProcessStartInfo(NodeProcess.Program, arguments) { WorkingDirectory = _folder });

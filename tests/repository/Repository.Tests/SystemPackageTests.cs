@@ -43,7 +43,7 @@ public sealed class SystemPackageTests : IDisposable
         Assert.Contains("systemctl enable --now milena", await InstallAsync("--install", package), StringComparison.Ordinal);
         var program = Path.Combine(root, "usr/bin/milena");
         var installed = Path.Combine(root, "opt/milena");
-        await AssertHelpsAsync(program, Path.Combine(root, "usr/share"));
+        await AssertCompletionsAndManPageAsync(program, Path.Combine(root, "usr/share"));
 
         using var node = new NodeProcess(DataFolder) { Executable = program };
         var configuration = Path.Combine(root, "etc/milena/node.conf");
@@ -53,7 +53,7 @@ public sealed class SystemPackageTests : IDisposable
         await ConfluentClient.ProduceAsync(node.Address, "kept", "k", "v");
 
         var next = Path.Combine(_folder, "next");
-        var nextPackage = await NextVersionAsync(package, next);
+        var nextPackage = await PackNextVersionAsync(package, next);
         Assert.Contains("systemctl restart milena", await InstallAsync("--install", nextPackage), StringComparison.Ordinal);
         Assert.EndsWith(changed, await File.ReadAllTextAsync(configuration), StringComparison.Ordinal);
         await UpgradeAsync($"deploy/scripts/rolling-upgrade.sh {program} {program}", runsFrom: installed);
@@ -100,7 +100,7 @@ public sealed class SystemPackageTests : IDisposable
         Assert.Contains("systemctl enable --now milena", await RpmAsync("--install", await PackAsync("rpm")), StringComparison.Ordinal);
         var program = Path.Combine(root, "usr/bin/milena");
         var configuration = Path.Combine(root, "etc/milena/node.conf");
-        await AssertHelpsAsync(program, Path.Combine(root, "usr/share"), "site-functions");
+        await AssertCompletionsAndManPageAsync(program, Path.Combine(root, "usr/share"), "site-functions");
 
         using var node = new NodeProcess(Path.Combine(root, "var/lib/milena")) { Executable = program };
         await File.AppendAllTextAsync(configuration, "# changed\n");
@@ -188,7 +188,7 @@ public sealed class SystemPackageTests : IDisposable
         Assert.True(result.Success, string.Join('\n', result.Diagnostics));
     }
 
-    private static async Task AssertHelpsAsync(string program, string share, string zsh = "vendor-completions")
+    private static async Task AssertCompletionsAndManPageAsync(string program, string share, string zsh = "vendor-completions")
     {
         const string Tab = """
             . "$1"; COMP_LINE='milena topic cr'; COMP_POINT=15; COMP_WORDS=(milena topic cr); COMP_CWORD=2; _milena "$0"; echo "${COMPREPLY[@]}"
@@ -216,7 +216,7 @@ public sealed class SystemPackageTests : IDisposable
         .Trim().Split('\n')[^1];
 
     /// <summary>The same files under a higher version.</summary>
-    private static async Task<string> NextVersionAsync(string package, string tree)
+    private static async Task<string> PackNextVersionAsync(string package, string tree)
     {
         await RunAsync("dpkg-deb", "--raw-extract", package, tree);
         var control = Path.Combine(tree, "DEBIAN", "control");

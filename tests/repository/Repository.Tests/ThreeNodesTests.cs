@@ -24,8 +24,8 @@ public sealed class ThreeNodesTests : IDisposable
         AssertCreatesThreeCopies(port);
         await NodeHealth.ReadyAsync(port + 5);
         using var client = new HttpClient { Timeout = Wait.Timeout };
-        await RespondAsync("[]", () => client.GetAsync(new Uri($"http://127.0.0.1:{port + 26}/subjects")));
-        await RespondAsync("""{"drained":true}""", () => client.PostAsync(new Uri($"http://127.0.0.1:{port + 5}/drain"), null));
+        await WaitForResponseAsync("[]", () => client.GetAsync(new Uri($"http://127.0.0.1:{port + 26}/subjects")));
+        await WaitForResponseAsync("""{"drained":true}""", () => client.PostAsync(new Uri($"http://127.0.0.1:{port + 5}/drain"), null));
         script.Stop();
 
         Assert.All([port, port + 1, port + 2], number => Assert.Throws<SocketException>(() => new WireClient("127.0.0.1", number)));
@@ -60,7 +60,7 @@ public sealed class ThreeNodesTests : IDisposable
     });
 
     /// <summary>Retries until it gets this response: a node refuses requests during an election.</summary>
-    private static async Task RespondAsync(string expected, Func<Task<HttpResponseMessage>> sendRequest)
+    private static async Task WaitForResponseAsync(string expected, Func<Task<HttpResponseMessage>> sendRequest)
     {
         var reported = "";
         await Wait.UntilAsync(

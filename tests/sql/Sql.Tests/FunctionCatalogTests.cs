@@ -35,16 +35,16 @@ public sealed class FunctionCatalogTests
     [Theory]
     [InlineData(100)]
     [InlineData(2047)]
-    public void Few_different_values_are_counted_exactly(int count) => Assert.Equal(count, CountOf(count));
+    public void Few_different_values_are_counted_exactly(int count) => Assert.Equal(count, CountDistinct(count));
 
     [Theory]
     [InlineData(2048)]
     [InlineData(30_000)]
     [InlineData(60_000)]
-    public void Many_different_values_are_estimated_within_three_percent(int count) => Assert.InRange(CountOf(count), count * 0.97, count * 1.03);
+    public void Many_different_values_are_estimated_within_three_percent(int count) => Assert.InRange(CountDistinct(count), count * 0.97, count * 1.03);
 
     /// <summary>Counts each value twice.</summary>
-    private static long CountOf(int count) =>
+    private static long CountDistinct(int count) =>
         DistinctCounter.Count(
             Enumerable.Range(0, count * 2).Aggregate(Array.Empty<byte>(), (state, number) => DistinctCounter.Add(state, $"value {number % count}")));
 }

@@ -47,7 +47,7 @@ public sealed class FunctionFuzzTests
                 bound["DECIMAL"] = new DecimalType(10, 2);
                 var count = form.IsVariadic ? form.Parameters.Count + random.Next(3) : form.Parameters.Count;
                 var types = Enumerable.Range(0, count).Select(index => Signature.Bind(form.ParameterAt(index), bound)).ToList();
-                var values = types.Select(type => ValueOf(type, random)).ToArray();
+                var values = types.Select(type => GenerateValue(type, random)).ToArray();
                 Call(name, types, values);
             }
         }
@@ -72,13 +72,13 @@ public sealed class FunctionFuzzTests
         Assert.True(thrown is null, $"{name}({string.Join(", ", values.Zip(types, (value, type) => $"{type} {value ?? "null"}"))}): {thrown}");
     }
 
-    private static object? ValueOf(SqlType type, Random random) => type switch
+    private static object? GenerateValue(SqlType type, Random random) => type switch
     {
         _ when Known.TryGetValue(type, out var values) => Pick(random, values),
         ArrayType or MapType when random.Next(5) == 0 => null,
-        ArrayType array => Enumerable.Range(0, random.Next(4)).Select(_ => ValueOf(array.Item, random)).ToList(),
+        ArrayType array => Enumerable.Range(0, random.Next(4)).Select(_ => GenerateValue(array.Item, random)).ToList(),
         MapType map => Enumerable.Range(0, random.Next(4))
-            .ToDictionary(index => (object)$"key {index}", _ => ValueOf(map.Value, random)),
+            .ToDictionary(index => (object)$"key {index}", _ => GenerateValue(map.Value, random)),
         _ => throw new InvalidOperationException($"There are no values of {type}."),
     };
 

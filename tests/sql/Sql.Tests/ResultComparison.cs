@@ -23,10 +23,10 @@ internal static class ResultComparison
             var actual = result.GetProperty(part.Name);
             var difference = part.Name switch
             {
-                "error" => OfErrors(part.Value, actual),
+                "error" => CompareErrors(part.Value, actual),
                 "records" => CompareRecordsByTopic(part.Value, actual),
                 "sources" or "topics" => FindMissingElement(part.Value, actual),
-                _ => OfLists([.. part.Value.EnumerateArray()], [.. actual.EnumerateArray()]),
+                _ => CompareLists([.. part.Value.EnumerateArray()], [.. actual.EnumerateArray()]),
             };
             if (difference is not null)
             {
@@ -40,7 +40,7 @@ internal static class ResultComparison
     private static string? CompareRecordsByTopic(JsonElement wanted, JsonElement actual)
     {
         var topics = wanted.EnumerateArray().Select(TopicOf).Distinct();
-        return topics.Select(topic => OfLists(Records(wanted, topic), Records(actual, topic)))
+        return topics.Select(topic => CompareLists(Records(wanted, topic), Records(actual, topic)))
             .FirstOrDefault(difference => difference is not null);
     }
 
@@ -48,7 +48,7 @@ internal static class ResultComparison
     {
         foreach (var element in wanted.EnumerateArray())
         {
-            if (!actual.EnumerateArray().Any(other => OfParts(element, other) is null))
+            if (!actual.EnumerateArray().Any(other => CompareFields(element, other) is null))
             {
                 return $"There is no {element} in {actual}.";
             }
@@ -57,7 +57,7 @@ internal static class ResultComparison
         return null;
     }
 
-    private static string? OfErrors(JsonElement wanted, JsonElement actual)
+    private static string? CompareErrors(JsonElement wanted, JsonElement actual)
     {
         if (wanted.ValueKind == JsonValueKind.Null || actual.ValueKind == JsonValueKind.Null)
         {
@@ -69,11 +69,11 @@ internal static class ResultComparison
         return isSame ? null : $"expected {wanted}, and there is {actual}.";
     }
 
-    private static string? OfLists(List<JsonElement> wanted, List<JsonElement> actual) => wanted.Count == actual.Count
-        ? wanted.Zip(actual, OfParts).FirstOrDefault(text => text is not null)
+    private static string? CompareLists(List<JsonElement> wanted, List<JsonElement> actual) => wanted.Count == actual.Count
+        ? wanted.Zip(actual, CompareFields).FirstOrDefault(text => text is not null)
         : $"expected {wanted.Count}, and there are {actual.Count}: {string.Join(" ", actual)}";
 
-    private static string? OfParts(JsonElement wanted, JsonElement actual) =>
+    private static string? CompareFields(JsonElement wanted, JsonElement actual) =>
         wanted.EnumerateObject().All(part => actual.TryGetProperty(part.Name, out var other) && IsSame(part.Value, other))
             ? null
             : $"expected {wanted}, and there is {actual}.";

@@ -28,13 +28,13 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
         await _client.Admin.CreateTopicAsync(Name("words"), 2);
         var builder = new StreamsBuilder();
         builder.Stream<string, string>(Name("words")).GroupByKey().Count("counts");
-        await using var app = builder.Start(_client, Name("app"), Often);
+        await using var app = builder.Start(_client, Name("app"), ShortIntervals);
         await SendAsync("words", 40);
-        await app.WhenAsync(() => CountOf(app) == 40);
+        await app.WhenAsync(() => SumCounts(app) == 40);
         await _client.Admin.CreatePartitionsAsync(Name("words"), 3, _deadline);
         await AssertFailsAsync(app);
         // Also where the state is that of an earlier run.
-        await using var next = builder.Start(_client, Name("app"), Often);
+        await using var next = builder.Start(_client, Name("app"), ShortIntervals);
         await AssertFailsAsync(next);
         Assert.Equal(2, (await _client.Admin.DescribeTopicAsync($"{Name("app")}-counts-changelog")).Partitions.Count);
 
@@ -55,19 +55,19 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
         await _client.Admin.CreateTopicAsync(Name("orders"), 1);
         var builder = new StreamsBuilder();
         builder.Stream<string, string>(Name("orders")).GroupBy((_, product) => product).Count("counts");
-        await using (var app = builder.Start(_client, Name("app"), Often))
+        await using (var app = builder.Start(_client, Name("app"), ShortIntervals))
         {
             await SendAsync("orders", 40);
-            await app.WhenAsync(() => CountOf(app) == 40);
+            await app.WhenAsync(() => SumCounts(app) == 40);
             await _client.Admin.CreatePartitionsAsync(Name("orders"), 4, _deadline);
             await milena.Broker.WhenAsync(async () => (await _client.Admin.DescribeGroupAsync(Name("app"))).Members is [{ Partitions.Count: 5 }]);
             await SendAsync("orders", 40);
-            await app.WhenAsync(() => CountOf(app) == 80);
+            await app.WhenAsync(() => SumCounts(app) == 80);
         }
 
-        await using var next = builder.Start(_client, Name("app"), Often);
+        await using var next = builder.Start(_client, Name("app"), ShortIntervals);
         await SendAsync("orders", 40);
-        await next.WhenAsync(() => CountOf(next) == 120);
+        await next.WhenAsync(() => SumCounts(next) == 120);
     }
 
     [Fact]
@@ -76,13 +76,13 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
         await _client.Admin.CreateTopicAsync(Name("words-small"), 1);
         var builder = new StreamsBuilder();
         builder.Stream<string, string>(new Regex($"^{Name("words")}")).GroupByKey().Count("counts");
-        await using var app = builder.Start(_client, Name("app"), Often);
+        await using var app = builder.Start(_client, Name("app"), ShortIntervals);
         await SendAsync("words-small", 40);
-        await app.WhenAsync(() => CountOf(app) == 40);
+        await app.WhenAsync(() => SumCounts(app) == 40);
         await milena.Broker.WhenCommittedAsync(Name("app"), atLeast: 1);
         await _client.Admin.CreateTopicAsync(Name("words-large"), 3);
         await SendAsync("words-large", 40);
-        await app.WhenAsync(() => CountOf(app) == 80);
+        await app.WhenAsync(() => SumCounts(app) == 80);
         Assert.Equal(3, (await _client.Admin.DescribeTopicAsync($"{Name("app")}-counts-changelog")).Partitions.Count);
     }
 
@@ -94,7 +94,7 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
         var builder = new StreamsBuilder();
         builder.GlobalTable<string, string>(Name("products"), store: new Materialized<string, string> { Name = "products" });
         builder.Stream<string, string>(Name("orders")).Peek((_, _) => { });
-        await using var app = builder.Start(_client, Name("app"), Often);
+        await using var app = builder.Start(_client, Name("app"), ShortIntervals);
         await app.WhenRunningAsync(_deadline);
         await _client.Admin.CreatePartitionsAsync(Name("products"), 3, _deadline);
         // A new client has no stale metadata of the topic.
@@ -107,13 +107,13 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
         await app.WhenAsync(() => app.KeyValueStore<string, string>("products").Count == 3);
     }
 
-    private static StreamsOptions Often => new()
+    private static StreamsOptions ShortIntervals => new()
     {
         CommitInterval = TimeSpan.FromMilliseconds(200),
         Consumer = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100) },
     };
 
-    private static long CountOf(StreamsApplication app) => app.KeyValueStore<string, long>("counts").All().Sum(entry => entry.Value);
+    private static long SumCounts(StreamsApplication app) => app.KeyValueStore<string, long>("counts").All().Sum(entry => entry.Value);
 
     private string Name(string name) => $"{_id}-{name}";
 

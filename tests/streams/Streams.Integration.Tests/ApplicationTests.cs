@@ -32,8 +32,8 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     [Fact]
     public async Task The_red_widgets_go_to_a_topic_of_their_own()
     {
-        await CreateAsync("widgets", 3);
-        await CreateAsync("widgets-red", 3);
+        await CreateTopicAsync("widgets", 3);
+        await CreateTopicAsync("widgets-red", 3);
         var builder = new StreamsBuilder();
         builder.Stream<string, Widget>(Name("widgets")).Filter((_, widget) => widget.Colour == "RED").To(Name("widgets-red"));
         await using var app = builder.Start(Client, Name("red-widgets"));
@@ -50,8 +50,8 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     [Fact]
     public async Task Counts_go_on_where_they_were_when_the_application_starts_elsewhere()
     {
-        await CreateAsync("words", 2);
-        await CreateAsync("counts", 1);
+        await CreateTopicAsync("words", 2);
+        await CreateTopicAsync("counts", 1);
         var total = 0;
         for (var round = 0; round < 3; round++)
         {
@@ -76,8 +76,8 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     [Fact]
     public async Task Instances_share_the_tasks_and_take_over_from_each_other()
     {
-        await CreateAsync("words", 4);
-        await CreateAsync("counts", 1);
+        await CreateTopicAsync("words", 4);
+        await CreateTopicAsync("counts", 1);
         var options = new StreamsOptions { Consumer = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100) } };
         await using var first = CountWords().Start(Client, Name("count"), options);
         await first.WhenRunningAsync(_deadline);
@@ -85,18 +85,18 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         await ReadAsync<string, long>("counts", 40);
         await using var second = CountWords().Start(Client, Name("count"), options);
         await first.WhenAsync(
-            () => Entries(second) > 0 && Entries(first) > 0 && Entries(first) + Entries(second) == 40, "both have a part of the words", second);
+            () => CountEntries(second) > 0 && CountEntries(first) > 0 && CountEntries(first) + CountEntries(second) == 40, "both have a part of the words", second);
         await SendWordsAsync(40);
         await ReadAsync<string, long>("counts", 80);
         await second.DisposeAsync();
-        await first.WhenAsync(() => Entries(first) == 40, "the first has all words again");
+        await first.WhenAsync(() => CountEntries(first) == 40, "the first has all words again");
         Assert.All(first.KeyValueStore<string, long>("counts").All(), entry => Assert.Equal(2, entry.Value));
     }
 
     [Fact]
     public async Task Records_with_new_keys_meet_in_one_task()
     {
-        await CreateAsync("orders", 3);
+        await CreateTopicAsync("orders", 3);
         var builder = new StreamsBuilder();
         builder.Stream<string, string>(Name("orders")).GroupBy((_, product) => product).Count("products");
         await using var app = builder.Start(Client, Name("products"));
@@ -117,7 +117,7 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     [Fact]
     public async Task Records_with_new_keys_are_deleted_when_they_are_processed()
     {
-        await CreateAsync("orders", 1);
+        await CreateTopicAsync("orders", 1);
         var builder = new StreamsBuilder();
         builder.Stream<string, string>(Name("orders")).GroupBy((_, product) => product).Count("products");
         var often = new StreamsOptions { CommitInterval = TimeSpan.FromMilliseconds(200), PurgeInterval = TimeSpan.FromMilliseconds(200) };
@@ -138,9 +138,9 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     [Fact]
     public async Task A_global_table_is_whole_before_the_first_record_looks_into_it()
     {
-        await CreateAsync("products", 2);
-        await CreateAsync("orders", 2);
-        await CreateAsync("named", 1);
+        await CreateTopicAsync("products", 2);
+        await CreateTopicAsync("orders", 2);
+        await CreateTopicAsync("named", 1);
         for (var i = 0; i < 100; i++)
         {
             await Client.SendAsync(Name("products"), $"p{i}", $"product {i}");
@@ -165,7 +165,7 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         var counts = app.KeyValueStore<string, long>("counts");
         Assert.Equal(StreamsState.Starting, app.State);
         Assert.Equal(StreamsState.Starting, Assert.Throws<StateNotReadyException>(() => counts.TryGet("tea", out _)).State);
-        await CreateAsync("late", 1);
+        await CreateTopicAsync("late", 1);
         await app.WhenRunningAsync(_deadline);
         Assert.False(counts.TryGet("tea", out _));
         await app.DisposeAsync();
@@ -176,8 +176,8 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     [Fact]
     public async Task An_application_goes_on_when_one_of_its_topics_is_deleted()
     {
-        await CreateAsync("first", 1);
-        await CreateAsync("second", 1);
+        await CreateTopicAsync("first", 1);
+        await CreateTopicAsync("second", 1);
         var builder = new StreamsBuilder();
         builder.Stream<string, string>([Name("first"), Name("second")]).GroupByKey().Count("counts");
         // A member that assigns partitions from stale metadata learns a second later that the topic is gone.
@@ -198,7 +198,7 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     [Fact]
     public async Task A_topic_that_two_patterns_match_is_refused_with_the_names_of_both()
     {
-        await CreateAsync("orders-eu", 1);
+        await CreateTopicAsync("orders-eu", 1);
         var builder = new StreamsBuilder();
         builder.Stream<string, string>(new Regex($"^{_id}-orders"), name: "orders").GroupByKey().Count("orders-count");
         builder.Stream<string, string>(new Regex("-eu$"), name: "europe").GroupByKey().Count("europe-count");
@@ -213,8 +213,8 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     [Fact]
     public async Task A_pattern_keeps_its_options_and_leaves_the_applications_own_topics_out()
     {
-        await CreateAsync("Words", 1);
-        await CreateAsync("counts", 1);
+        await CreateTopicAsync("Words", 1);
+        await CreateTopicAsync("counts", 1);
         for (var round = 1; round <= 2; round++)
         {
             // The second time, the application's own topics are there before it starts.
@@ -238,8 +238,8 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     [Fact]
     public async Task Joined_topics_with_different_partitions_are_refused_by_name()
     {
-        await CreateAsync("three", 3);
-        await CreateAsync("two", 2);
+        await CreateTopicAsync("three", 3);
+        await CreateTopicAsync("two", 2);
         var builder = new StreamsBuilder();
         builder.Stream<string, string>(Name("three")).Join(builder.Table<string, string>(Name("two")), (one, other) => one + other).To(Name("out"));
         await using var app = builder.Start(Client, Name("join"));
@@ -251,9 +251,9 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     [Fact]
     public async Task A_record_that_cannot_be_read_stops_the_application_or_goes_to_the_dead_letters()
     {
-        await CreateAsync("numbers", 1);
-        await CreateAsync("out", 1);
-        await CreateAsync("dead", 1);
+        await CreateTopicAsync("numbers", 1);
+        await CreateTopicAsync("out", 1);
+        await CreateTopicAsync("dead", 1);
         await Client.SendAsync(Name("numbers"), "a", 1L);
         await Client.SendAsync(Name("numbers"), "b", "no number");
         await Client.SendAsync(Name("numbers"), "c", 3L);
@@ -277,8 +277,8 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     [Fact]
     public async Task Changes_can_wait_for_a_commit_and_state_can_go_to_the_disk()
     {
-        await CreateAsync("words", 1);
-        await CreateAsync("counts", 1);
+        await CreateTopicAsync("words", 1);
+        await CreateTopicAsync("counts", 1);
         for (var round = 0; round < 3; round++)
         {
             await SendWordsAsync(2000);
@@ -316,7 +316,7 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     [Fact]
     public async Task What_a_scheduled_action_writes_is_never_lost_in_silence()
     {
-        await CreateAsync("quiet", 1);
+        await CreateTopicAsync("quiet", 1);
         (await Client.Admin.CreateTopicsAsync([new NewTopic(Name("small"), 1) { Configs = new Dictionary<string, string> { ["max.message.bytes"] = "1000" } }])).ThrowIfFailed();
         var topology = new Topology().AddSource<string, string>("source", Name("quiet"))
             .AddProcessor("clock", () => new Clock(), "source").AddSink<string, string>("sink", Name("small"), ["clock"]);
@@ -325,11 +325,11 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         Assert.Equal(Model.ErrorCode.MessageTooLarge, failure.Code);
     }
 
-    private static long Entries(StreamsApplication app) => app.State == StreamsState.Running ? app.KeyValueStore<string, long>("counts").Count : 0;
+    private static long CountEntries(StreamsApplication app) => app.State == StreamsState.Running ? app.KeyValueStore<string, long>("counts").Count : 0;
 
     private string Name(string name) => $"{_id}-{name}";
 
-    private Task CreateAsync(string topic, int partitions) => Client.Admin.CreateTopicAsync(Name(topic), partitions);
+    private Task CreateTopicAsync(string topic, int partitions) => Client.Admin.CreateTopicAsync(Name(topic), partitions);
 
     private StreamsBuilder CountWords()
     {

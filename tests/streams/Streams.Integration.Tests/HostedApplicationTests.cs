@@ -33,10 +33,10 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     [Fact]
     public async Task It_begins_with_the_host_and_commits_when_the_host_stops()
     {
-        using var host = Build();
+        using var host = BuildHost();
         var app = host.Services.GetRequiredService<StreamsApplication>();
         await host.StartAsync(Deadline);
-        Assert.Equal(HealthStatus.Degraded, (await HealthAsync(host)).Status);
+        Assert.Equal(HealthStatus.Degraded, (await CheckHealthAsync(host)).Status);
         var early = await app.LookupAsync<string, long>("counts", "word 0", Deadline);
         Assert.Equal(StoreResultKind.NotReady, early.Kind);
         Assert.Contains("waits for its topics", early.Reason, StringComparison.Ordinal);
@@ -44,7 +44,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         await SendAsync(creates: true);
         await WhenCountedAsync(app, 1);
         await app.WhenRunningAsync(Deadline);
-        Assert.Equal(HealthStatus.Healthy, (await HealthAsync(host)).Status);
+        Assert.Equal(HealthStatus.Healthy, (await CheckHealthAsync(host)).Status);
         var unknown = await Wait.WhenAsync(
             app.NextChange, () => app.LookupAsync<string, long>("counts", "unknown", Deadline), result => result.Kind != StoreResultKind.NotReady);
         Assert.Equal(StoreResultKind.Absent, unknown.Kind);
@@ -55,18 +55,18 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         await WhenAsync(
             app, async () => (await app.LookupSessionsAsync<string, long>("sessions", "word 3", from, to, Deadline)).Value is [{ Value: 1 }]);
         await Assert.ThrowsAsync<StreamsException>(() => app.LookupAsync<string, string>("counts", "word 0", Deadline));
-        await app.WhenAsync(() => Metric("stream-thread-metrics.process-total") == Words);
+        await app.WhenAsync(() => ReadMetric("stream-thread-metrics.process-total") == Words);
 
         await host.StopAsync(Deadline);
-        Assert.Equal(Words, await CommittedAsync());
-        Assert.Equal(HealthStatus.Unhealthy, (await HealthAsync(host)).Status);
+        Assert.Equal(Words, await SumCommittedOffsetsAsync());
+        Assert.Equal(HealthStatus.Unhealthy, (await CheckHealthAsync(host)).Status);
         Assert.Equal(StoreResultKind.NotReady, (await app.LookupAsync<string, long>("counts", "word 0", Deadline)).Kind);
     }
 
     [Fact]
     public async Task Lookups_work_by_their_released_names()
     {
-        using var host = Build();
+        using var host = BuildHost();
         var app = host.Services.GetRequiredService<StreamsApplication>();
         await host.StartAsync(Deadline);
         var early = await app.GetAsync<string, long>("counts", "word 0", Deadline);
@@ -89,8 +89,8 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     public async Task Each_instance_has_a_key_or_names_the_one_that_has_it()
     {
         await SendAsync(creates: true);
-        using var first = Build(options => options with { ApplicationServer = "first" });
-        using var second = Build(options => options with { ApplicationServer = "second" });
+        using var first = BuildHost(options => options with { ApplicationServer = "first" });
+        using var second = BuildHost(options => options with { ApplicationServer = "second" });
         await Task.WhenAll(first.StartAsync(Deadline), second.StartAsync(Deadline));
         var one = first.Services.GetRequiredService<StreamsApplication>();
         var other = second.Services.GetRequiredService<StreamsApplication>();
@@ -112,7 +112,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     {
         await SendAsync(creates: true);
         // A static member whose session outlasts the test: its tasks move only if the removed thread leaves the group.
-        using var host = Build(options => options with
+        using var host = BuildHost(options => options with
         {
             ExactlyOnce = exactlyOnce,
             InstanceId = "till",
@@ -148,7 +148,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         var entered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var leaves = new TaskCompletionSource();
         var seen = 0;
-        using var host = Build(options => options with { CommitInterval = TimeSpan.FromMilliseconds(20) }, step: () =>
+        using var host = BuildHost(options => options with { CommitInterval = TimeSpan.FromMilliseconds(20) }, step: () =>
         {
             seen++;
             entered.TrySetResult();
@@ -163,10 +163,10 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         await pausing;
 
         // Each commit is a round of the thread in which it could have taken a record.
-        var commits = Metric("stream-thread-metrics.commit-total");
-        await app.WhenAsync(() => Metric("stream-thread-metrics.commit-total") >= commits + 3 && app.State == StreamsState.Running);
-        Assert.Equal((1, 1), (seen, await CommittedAsync()));
-        Assert.Equal($"The application {_id} is paused.", (await HealthAsync(host)).Description);
+        var commits = ReadMetric("stream-thread-metrics.commit-total");
+        await app.WhenAsync(() => ReadMetric("stream-thread-metrics.commit-total") >= commits + 3 && app.State == StreamsState.Running);
+        Assert.Equal((1, 1), (seen, await SumCommittedOffsetsAsync()));
+        Assert.Equal($"The application {_id} is paused.", (await CheckHealthAsync(host)).Description);
         app.Resume();
         await WhenCountedAsync(app, 1);
     }
@@ -176,17 +176,17 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     {
         await SendAsync(creates: true);
         var response = FailureResponse.Restart;
-        using var host = Build(options => options with { OnFailure = _ => response }, step: () => throw new InvalidOperationException("No ink."));
+        using var host = BuildHost(options => options with { OnFailure = _ => response }, step: () => throw new InvalidOperationException("No ink."));
         await host.StartAsync(Deadline);
         var app = host.Services.GetRequiredService<StreamsApplication>();
-        await WhenAsync(app, async () => await HealthAsync(host) is { Status: HealthStatus.Degraded, Description: { } text }
+        await WhenAsync(app, async () => await CheckHealthAsync(host) is { Status: HealthStatus.Degraded, Description: { } text }
             && text.Contains("No ink.", StringComparison.Ordinal));
-        Assert.True(Metric("stream-metrics.failed-stream-threads") > 0);
+        Assert.True(ReadMetric("stream-metrics.failed-stream-threads") > 0);
         Assert.Equal(0, Environment.ExitCode);
         response = FailureResponse.Stop;
         var stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.Delay(Timeout.Infinite, stopping).InTime());
-        var health = await HealthAsync(host);
+        var health = await CheckHealthAsync(host);
         Assert.Equal(HealthStatus.Unhealthy, health.Status);
         Assert.Contains("No ink.", health.Description, StringComparison.Ordinal);
         Assert.Equal(1, Environment.ExitCode);
@@ -198,7 +198,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         await SendAsync(creates: true);
         var entered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var leaves = new TaskCompletionSource();
-        var host = Build(step: () =>
+        var host = BuildHost(step: () =>
         {
             entered.TrySetResult();
             leaves.Task.Wait();
@@ -210,7 +210,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
             await entered.Task.WaitAsync(Deadline);
             await host.StopAsync(new CancellationToken(canceled: true)).WaitAsync(Deadline);
             await ((IAsyncDisposable)host).DisposeAsync().AsTask().WaitAsync(Deadline);
-            Assert.Equal(0, await CommittedAsync());
+            Assert.Equal(0, await SumCommittedOffsetsAsync());
         }
         finally
         {
@@ -225,7 +225,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     [InlineData("Producer:Linger", "soon", "Streams:Producer:Linger")]
     public async Task A_wrong_setting_stops_the_start_and_is_named(string key, string value, string named)
     {
-        using var host = Build(settings: new() { [$"Streams:{key}"] = value });
+        using var host = BuildHost(settings: new() { [$"Streams:{key}"] = value });
         var error = await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync(Deadline));
         Assert.Contains(named, error.Message, StringComparison.Ordinal);
     }
@@ -233,7 +233,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     [Fact]
     public void Later_changes_come_on_top_of_the_section_and_defaults_follow_them()
     {
-        using var host = Build(settings: new() { ["Streams:Threads"] = "2", ["Streams:Tags:zone"] = "a" }, add: services =>
+        using var host = BuildHost(settings: new() { ["Streams:Threads"] = "2", ["Streams:Tags:zone"] = "a" }, add: services =>
             services.Configure<MilenaStreamsOptions>(_id, options => options.Streams = options.Streams with { ExactlyOnce = true }));
         var options = host.Services.GetRequiredService<IOptionsMonitor<MilenaStreamsOptions>>().Get(_id).Streams;
         Assert.Equal((2, true, TimeSpan.FromMilliseconds(100)), (options.Threads, options.ExactlyOnce, options.CommitInterval));
@@ -245,7 +245,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     [InlineData("TellsAtOnce", "StandbyCopies")]
     public void A_section_takes_the_current_and_the_released_names(string emits, string standbys)
     {
-        using var host = Build(settings: new() { [$"Streams:{emits}"] = "false", [$"Streams:{standbys}"] = "2" });
+        using var host = BuildHost(settings: new() { [$"Streams:{emits}"] = "false", [$"Streams:{standbys}"] = "2" });
         var options = host.Services.GetRequiredService<IOptionsMonitor<MilenaStreamsOptions>>().Get(_id).Streams;
         Assert.Equal((false, 2), (options.EmitsEagerly, options.StandbyReplicas));
         Assert.Equal((false, 2), (options.TellsAtOnce, options.StandbyCopies));
@@ -254,11 +254,11 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     [Fact]
     public void Several_applications_are_distinguished_by_their_ids()
     {
-        using var host = Build(add: services => services.AddMilenaStreams("other", (streams, _) => streams.Stream<string, string>("a").To("b")));
+        using var host = BuildHost(add: services => services.AddMilenaStreams("other", (streams, _) => streams.Stream<string, string>("a").To("b")));
         Assert.Equal("other", host.Services.GetRequiredKeyedService<StreamsApplication>("other").ApplicationId);
         var error = Assert.Throws<InvalidOperationException>(host.Services.GetRequiredService<StreamsApplication>);
         Assert.Contains("FromKeyedServices", error.Message, StringComparison.Ordinal);
-        Assert.Throws<ArgumentException>(() => Build(add: services => services.AddMilenaStreams(_id, (_, _) => { })));
+        Assert.Throws<ArgumentException>(() => BuildHost(add: services => services.AddMilenaStreams(_id, (_, _) => { })));
     }
 
     [Theory]
@@ -267,7 +267,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     [InlineData(null)]
     public async Task A_topology_has_the_formats_of_its_client_and_keeps_tuples_in_each(SchemaFormat? format)
     {
-        using var host = Build(
+        using var host = BuildHost(
             add: services => services.AddSingleton(format is null ? Serdes.Json() : new InMemorySchemaRegistry().AllTypes(format.Value)),
             describe: streams => streams.Stream<string, Basket>(Topic).GroupByKey()
                 .Aggregate(() => (Sum: 0, Count: 0), (_, basket, all) => (all.Sum + basket.Apples, all.Count + 1), "means")
@@ -278,7 +278,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         await client.SendAsync(Topic, "alice", new Basket(6));
         await host.StartAsync(Deadline);
         var app = host.Services.GetRequiredService<StreamsApplication>();
-        await app.WhenAsync(() => app.Failure is not null || Metric("stream-thread-metrics.process-total") == 2);
+        await app.WhenAsync(() => app.Failure is not null || ReadMetric("stream-thread-metrics.process-total") == 2);
         await host.StopAsync(Deadline);
         Assert.Null(app.Failure);
         var state = await Client.ConsumeAsync<string, string>($"{_id}-means-changelog", $"{_id}-state").FirstAsync(Deadline);
@@ -298,12 +298,12 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         await Client.Admin.CreateTopicsAsync([new(Topic, 1), new($"{Topic}-copy", 1)], cancellation: Deadline);
         await Client.SendAsync<string, byte[]>(Topic, "alice", [0, 0, 0, 0, 1, 2, (byte)'x']);
         var skipped = false;
-        using var host = Build(
+        using var host = BuildHost(
             options => options with { OnUnreadable = Skip, OnUnprocessed = Skip, CommitInterval = TimeSpan.FromMilliseconds(20) },
             describe: streams => streams.Stream<string, string>(Topic, values: registry.Avro<string>()).To($"{Topic}-copy"));
         await host.StartAsync(Deadline);
         var app = host.Services.GetRequiredService<StreamsApplication>();
-        await WhenAsync(app, async () => app.State == StreamsState.Failed || await CommittedAsync() == 1);
+        await WhenAsync(app, async () => app.State == StreamsState.Failed || await SumCommittedOffsetsAsync() == 1);
         Assert.Equal((false, then), (skipped, app.State));
         if (then == StreamsState.Running)
         {
@@ -338,7 +338,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         StreamsApplication app, Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
         Wait.WhenAsync(() => Task.WhenAny(app.NextChange(), milena.Broker.NextChangeAsync()), condition, expected: expected);
 
-    private IHost Build(
+    private IHost BuildHost(
         Func<StreamsOptions, StreamsOptions>? configure = null, Action? step = null, Dictionary<string, string?>? settings = null,
         Action<IServiceCollection>? add = null, Action<StreamsBuilder>? describe = null)
     {
@@ -385,12 +385,12 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         }
     }
 
-    private async Task<long> CommittedAsync() => (await Client.Admin.ListGroupOffsetsAsync(_id, Deadline)).Values.Sum(offset => offset.Offset);
+    private async Task<long> SumCommittedOffsetsAsync() => (await Client.Admin.ListGroupOffsetsAsync(_id, Deadline)).Values.Sum(offset => offset.Offset);
 
-    private async Task<HealthReportEntry> HealthAsync(IHost host) =>
+    private async Task<HealthReportEntry> CheckHealthAsync(IHost host) =>
         (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Deadline)).Entries["milena-streams"];
 
-    private double Metric(string name)
+    private double ReadMetric(string name)
     {
         var sum = 0.0;
         using var listener = new MeterListener();

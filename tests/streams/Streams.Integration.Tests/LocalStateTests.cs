@@ -23,7 +23,7 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
 
     private MilenaClient Client => milena.Broker.Client;
 
-    private StreamsOptions Here => new() { StateDirectory = _folder };
+    private StreamsOptions WithLocalState => new() { StateDirectory = _folder };
 
     private string Changelog => $"{_id}-table-changelog";
 
@@ -33,7 +33,7 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
     [InlineData(false, true)]
     public async Task A_start_after_an_orderly_stop_fetches_nothing(bool onDisk, bool exactlyOnce)
     {
-        var options = onDisk ? new StreamsOptions { Disk = new RocksDisk(_folder), StateMemoryBytes = 50_000 } : Here;
+        var options = onDisk ? new StreamsOptions { Disk = new RocksDisk(_folder), StateMemoryBytes = 50_000 } : WithLocalState;
         options = options with { ExactlyOnce = exactlyOnce };
         var keys = Enumerable.Range(0, Keys).Select(i => $"key-{i}").ToList();
         await RunAsync(options, [.. keys.Select(key => (key, "first"))]);
@@ -51,7 +51,7 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
     [InlineData(false)]
     public async Task What_a_task_has_changed_elsewhere_is_fetched(bool tombstonesStay)
     {
-        await RunAsync(Here, ("tea", "green"), ("milk", "cold"));
+        await RunAsync(WithLocalState, ("tea", "green"), ("milk", "cold"));
         await RunAsync(new StreamsOptions(), ("tea", "black"), ("milk", null));
         if (!tombstonesStay)
         {
@@ -60,7 +60,7 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
                 async () => (await Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(Changelog)))["delete.retention.ms"].Value == "1");
         }
 
-        var found = await RunAsync(Here);
+        var found = await RunAsync(WithLocalState);
         Assert.Equal(tombstonesStay ? 2 : 0, found.Start);
         Assert.Equal(new Dictionary<string, string> { ["tea"] = "black" }, found.Table);
     }
@@ -68,11 +68,11 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
     [Fact]
     public async Task State_of_a_changelog_that_was_made_again_is_not_used()
     {
-        await RunAsync(Here, ("tea", "green"));
+        await RunAsync(WithLocalState, ("tea", "green"));
         await Client.Admin.DeleteTopicAsync(Changelog);
         await Client.Admin.CreateTopicAsync(Changelog, 1);
         await RunAsync(new StreamsOptions(), ("milk", "cold"), ("water", "still"));
-        Assert.Equal(["milk", "water"], (await RunAsync(Here)).Table.Keys.Order());
+        Assert.Equal(["milk", "water"], (await RunAsync(WithLocalState)).Table.Keys.Order());
     }
 
     [Fact]
@@ -104,7 +104,7 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
     [Fact]
     public async Task Damaged_state_is_fetched_again()
     {
-        await RunAsync(Here, ("tea", "green"));
+        await RunAsync(WithLocalState, ("tea", "green"));
         foreach (var file in Directory.GetFiles(_folder, "entries", SearchOption.AllDirectories))
         {
             var bytes = await File.ReadAllBytesAsync(file);
@@ -112,7 +112,7 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
             await File.WriteAllBytesAsync(file, bytes);
         }
 
-        var found = await RunAsync(Here);
+        var found = await RunAsync(WithLocalState);
         Assert.Equal(("green", 1), (found.Table["tea"], found.Counts["tea"]));
         Assert.Equal(2, found.Fetched);
     }
@@ -120,7 +120,7 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
     [Fact]
     public async Task Changes_of_a_transaction_that_has_failed_are_not_kept()
     {
-        var options = Here with { ExactlyOnce = true };
+        var options = WithLocalState with { ExactlyOnce = true };
         await RunAsync(options, ("tea", "green"));
         await Client.SendAsync(_id, "tea", "black", timestamp: _time);
         await using (var failing = Build(() => throw new FormatException("It fails behind the stores.")).Start(Client, _id, options))

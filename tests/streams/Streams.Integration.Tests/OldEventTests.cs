@@ -18,9 +18,9 @@ public sealed class OldEventTests(EagerBroker milena) : IClassFixture<EagerBroke
     private static readonly DateTimeOffset LongAgo = new(DateTime.UtcNow.Date.AddDays(-20));
 
     /// <summary>As earlier versions, and Kafka Streams, make the changelog of windows of a day.</summary>
-    private static readonly Dictionary<string, string> ByTheClock = new() { ["cleanup.policy"] = "compact,delete", ["retention.ms"] = "172800000" };
+    private static readonly Dictionary<string, string> TimeBasedRetention = new() { ["cleanup.policy"] = "compact,delete", ["retention.ms"] = "172800000" };
 
-    private static readonly Dictionary<string, string> ForGood = new() { ["retention.ms"] = "-1" };
+    private static readonly Dictionary<string, string> UnlimitedRetention = new() { ["retention.ms"] = "-1" };
 
     private readonly CancellationToken _deadline = Wait.Token();
     private readonly string _id = Guid.NewGuid().ToString("N")[..8];
@@ -35,10 +35,10 @@ public sealed class OldEventTests(EagerBroker milena) : IClassFixture<EagerBroke
     [InlineData(true)]
     public async Task Their_counts_go_on_after_a_restart(bool changelogIsThere)
     {
-        await Client.Admin.CreateTopicAsync(_id, 1, configs: ForGood);
+        await Client.Admin.CreateTopicAsync(_id, 1, configs: UnlimitedRetention);
         if (changelogIsThere)
         {
-            await Client.Admin.CreateTopicAsync(Changelog.Topic, 1, configs: ByTheClock);
+            await Client.Admin.CreateTopicAsync(Changelog.Topic, 1, configs: TimeBasedRetention);
         }
 
         await using (Start())
@@ -48,7 +48,7 @@ public sealed class OldEventTests(EagerBroker milena) : IClassFixture<EagerBroke
 
         // When a second record has been deleted, the broker has looked at all topics since the first.
         var witness = new TopicPartition($"{_id}-witness", 0);
-        await Client.Admin.CreateTopicAsync(witness.Topic, 1, configs: ByTheClock);
+        await Client.Admin.CreateTopicAsync(witness.Topic, 1, configs: TimeBasedRetention);
         for (var deleted = 1; deleted <= 2; deleted++)
         {
             await Client.SendAsync(witness.Topic, "key", "x", timestamp: LongAgo);
@@ -64,7 +64,7 @@ public sealed class OldEventTests(EagerBroker milena) : IClassFixture<EagerBroke
     [Fact]
     public async Task The_application_deletes_the_changes_of_windows_that_it_has_released()
     {
-        await Client.Admin.CreateTopicAsync(_id, 1, configs: ForGood);
+        await Client.Admin.CreateTopicAsync(_id, 1, configs: UnlimitedRetention);
         await using (Start())
         {
             await CountAsync(LongAgo, LongAgo + Day, LongAgo + (5 * Day), LongAgo + (5 * Day));

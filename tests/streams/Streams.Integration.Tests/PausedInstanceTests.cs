@@ -26,7 +26,7 @@ public sealed class PausedInstanceTests
             await SendRoundAsync();
             await broker.WhenTopicExistsAsync(Changelog);
             // An instance commits its offsets after it has written its state.
-            await Wait.WhenAsync(broker.NextChangeAsync, () => StateAsync(client), state => state.Count == Keys);
+            await Wait.WhenAsync(broker.NextChangeAsync, () => ReadChangelogAsync(client), state => state.Count == Keys);
 
             // Again and again, so that it has state to write when it is stopped.
             for (var since = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(since) < TimeSpan.FromSeconds(1.5);)
@@ -41,13 +41,13 @@ public sealed class PausedInstanceTests
             await using (builder.Start(client, "still", new StreamsOptions { CommitInterval = TimeSpan.FromSeconds(1) }))
             {
                 await SendRoundAsync();
-                await Wait.WhenAsync(broker.NextChangeAsync, () => StateAsync(client), state => state.Values.All(count => count >= rounds));
+                await Wait.WhenAsync(broker.NextChangeAsync, () => ReadChangelogAsync(client), state => state.Values.All(count => count >= rounds));
             }
 
             BenchStreams.Signal(sleeper, "-CONT");
             // It is a member again when it has given up what it had.
             await broker.WhenAsync(async () => (await client.Admin.DescribeGroupAsync("still")).Members.Sum(member => member.Partitions.Count) >= 4);
-            var least = (await StateAsync(client)).MinBy(count => count.Value);
+            var least = (await ReadChangelogAsync(client)).MinBy(count => count.Value);
             Assert.True(least.Value >= rounds, $"{least.Key}: {least.Value} of {rounds}");
 
             async Task SendRoundAsync()
@@ -69,7 +69,7 @@ public sealed class PausedInstanceTests
     }
 
     /// <summary>The last count of each key, as another instance would fetch it now.</summary>
-    private static async Task<Dictionary<string, long>> StateAsync(MilenaClient client)
+    private static async Task<Dictionary<string, long>> ReadChangelogAsync(MilenaClient client)
     {
         var cancellation = Wait.Token();
         await using var consumer = client.CreateConsumer<string, long>([Changelog], null);

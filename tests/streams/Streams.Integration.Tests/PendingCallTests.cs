@@ -47,7 +47,7 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
         Assert.Equal("order", (await reader.NextAsync(Deadline)).Value);
         Assert.Equal("end", (await reader.NextAsync(Deadline)).Value);
         // A transaction's marker may reach the group later than the output topic.
-        Assert.Equal(1, exactlyOnce ? await milena.Broker.WhenCommittedAsync(_id, atLeast: 1) : await CommittedAsync());
+        Assert.Equal(1, exactlyOnce ? await milena.Broker.WhenCommittedAsync(_id, atLeast: 1) : await SumCommittedOffsetsAsync());
     }
 
     [Fact]
@@ -57,7 +57,7 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
             .GroupByKey().Reduce((_, value) => value).ToStream().MapValuesAsync(QueryAsync).To(Output);
         await using var app = await StartAsync(new StreamsOptions { EmitsEagerly = false, Time = new RunningClock(speed: 10) });
         await app.DisposeAsync();
-        Assert.Equal(0, await CommittedAsync());
+        Assert.Equal(0, await SumCommittedOffsetsAsync());
     }
 
     [Theory]
@@ -79,7 +79,7 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
             Time = new RunningClock(speed: 10),
         };
         await (await StartAsync(options)).DisposeAsync();
-        Assert.Equal(0, await CommittedAsync());
+        Assert.Equal(0, await SumCommittedOffsetsAsync());
         Assert.Equal(0, await LoggedAsync());
 
         _results.SetResult();
@@ -104,7 +104,7 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
             .Peek((_, _) => _reached.TrySetResult()).MapValuesAsync(QueryAsync).To(Output);
         await using var app = await StartAsync(new StreamsOptions { CommitInterval = TimeSpan.Zero });
         await Client.SendAsync(Input, "other", "order", Deadline);
-        Assert.Equal(0, await CommittedAsync());
+        Assert.Equal(0, await SumCommittedOffsetsAsync());
         _results.SetResult();
         await milena.Broker.WhenCommittedAsync(_id, atLeast: 2);
     }
@@ -146,7 +146,7 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
         return app;
     }
 
-    private async Task<long> CommittedAsync() => (await Client.Admin.ListGroupOffsetsAsync(_id, Deadline)).Values.Sum(offset => offset.Offset);
+    private async Task<long> SumCommittedOffsetsAsync() => (await Client.Admin.ListGroupOffsetsAsync(_id, Deadline)).Values.Sum(offset => offset.Offset);
 
     /// <summary>Forwards the first record of each key.</summary>
     private sealed class FirstOnly : Processor<string, string, string, string>

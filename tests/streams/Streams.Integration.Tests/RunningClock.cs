@@ -16,7 +16,7 @@ internal sealed class RunningClock(int speed = 1) : FakeTimeProvider
     public override long GetTimestamp() => (base.GetUtcNow() + (System.GetElapsedTime(_began) * speed)).Ticks;
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-        System.CreateTimer(callback, state, Sooner(dueTime), Sooner(period));
+        System.CreateTimer(callback, state, ScaleBySpeed(dueTime), ScaleBySpeed(period));
 
-    private TimeSpan Sooner(TimeSpan time) => time > TimeSpan.Zero ? time / Math.Max(1, speed) : time;
+    private TimeSpan ScaleBySpeed(TimeSpan time) => time > TimeSpan.Zero ? time / Math.Max(1, speed) : time;
 }

@@ -54,7 +54,7 @@ public sealed class StandbyReplicaTests(BrokerFixture milena) : IClassFixture<Br
                 && app.Copies.All(copy => copy.IsComplete && !restored.ContainsKey(copy.Partition)));
 
         // Standbys respond where they are asked to.
-        await app.WhenAsync(() => IsWhole(app.KeyValueStore<string, long>("counts", withCopies: true)));
+        await app.WhenAsync(() => HasAllKeys(app.KeyValueStore<string, long>("counts", withCopies: true)));
         var counts = app.KeyValueStore<string, long>("counts");
         Assert.InRange(counts.Count, 1, Keys - 1);
         _isSilent = true;
@@ -69,7 +69,7 @@ public sealed class StandbyReplicaTests(BrokerFixture milena) : IClassFixture<Br
         _isSilent = false;
     }
 
-    private static bool IsWhole(IReadOnlyKeyValueStore<string, long> counts) =>
+    private static bool HasAllKeys(IReadOnlyKeyValueStore<string, long> counts) =>
         counts.Count == Keys && counts.TryGet("key-0", out _) && !counts.TryGet("another", out _);
 
     private void ThrowIfSilent(ApiKey key)

@@ -54,16 +54,16 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
     [InlineData("hours of a join", false)]
     public async Task Results_are_those_of_records_that_come_live(string topology, bool exactlyOnce)
     {
-        await WriteAsync(History(), inTransaction: exactlyOnce);
+        await WriteAsync(CreateHistory(), inTransaction: exactlyOnce);
         await using var app = Build(topology).Start(Client, _id, new StreamsOptions { ExactlyOnce = exactlyOnce });
-        await AssertResultsAsync(Live(topology, History()));
+        await AssertResultsAsync(ComputeLiveResults(topology, CreateHistory()));
         Assert.Empty(app.Dropped);
     }
 
     [Fact]
     public async Task Windows_that_are_held_open_survive_a_restart()
     {
-        await WriteAsync(History());
+        await WriteAsync(CreateHistory());
         var halfway = Begin + (Many / 2 * Step);
         var lastHour = Begin.AddHours(24);
         var builder = new StreamsBuilder();
@@ -74,7 +74,7 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
             return value.Colour;
         });
         Text(ByColour(events).WindowedBy(Hours, EmitStrategy.OnWindowClose).Count("hours")).To($"{_id}-out");
-        var expected = Live("hours", History());
+        var expected = ComputeLiveResults("hours", CreateHistory());
         await using (var first = builder.Start(Client, _id, new StreamsOptions { Time = new RunningClock(speed: 10) }))
         {
             // The windows before the slow partition close, and those up to the end of the fast one are open.
@@ -91,11 +91,11 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
     [Fact]
     public async Task A_record_that_is_late_in_its_own_partition_is_left_out_as_it_was_live()
     {
-        var history = History();
+        var history = CreateHistory();
         history.Insert(history.FindLastIndex(item => item.Key == "few"), new Event(1, "few", "red", Begin));
         await WriteAsync(history);
         await using var app = Build("hours").Start(Client, _id);
-        await AssertResultsAsync(Live("hours", history));
+        await AssertResultsAsync(ComputeLiveResults("hours", history));
         Assert.Equal(1, app.Dropped["its window is closed"]);
     }
 
@@ -104,14 +104,14 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
     {
         await WriteAsync([]);
         await Client.Admin.CreateTopicAsync($"{_id}-colours-repartition", 4, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
-        foreach (var item in History().OrderByDescending(entry => entry.Partition))
+        foreach (var item in CreateHistory().OrderByDescending(entry => entry.Partition))
         {
             await Client.Producer.PostAsync($"{_id}-colours-repartition", Bytes(item.Colour), Bytes(item.Colour), timestamp: item.Time);
         }
 
         await Client.Producer.FlushAsync(_deadline);
         await using var app = Build("hours").Start(Client, _id);
-        await AssertResultsAsync(Live("hours", History()));
+        await AssertResultsAsync(ComputeLiveResults("hours", CreateHistory()));
     }
 
     private static KGroupedStream<string, string> ByColour(KStream<string, string> events) => events.GroupBy((_, colour) => colour, name: "colours");
@@ -127,7 +127,7 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 
     /// <summary>In the order of time, with pauses that end sessions. The last events close all earlier windows.</summary>
-    private static List<Event> History() =>
+    private static List<Event> CreateHistory() =>
     [
         .. Enumerable.Range(0, Many).Where(i => i % 500 < 450).Select(i => new Event(0, "many", Colours[i % 3], Begin + (i * Step)))
             .Concat(Enumerable.Range(0, Many / 95).Select(i => new Event(1, "few", Colours[i % 3], Begin + (((i * 95) + 0.5) * Step))))
@@ -143,7 +143,7 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
         return builder.Build();
     }
 
-    private List<string> Live(string topology, List<Event> history)
+    private List<string> ComputeLiveResults(string topology, List<Event> history)
     {
         using var driver = new TopologyTestDriver(Build(topology));
         history.ForEach(item => driver.Send(_id, item.Key, item.Colour, item.Time));

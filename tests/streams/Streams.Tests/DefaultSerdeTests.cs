@@ -7,13 +7,13 @@ namespace Milena.Streams.Tests;
 public sealed class DefaultSerdeTests
 {
     [Fact]
-    public void A_tuple_keeps_its_items() => Assert.Equal("""{"item1":2,"item2":"a"}""", Written((2, "a")));
+    public void A_tuple_keeps_its_items() => Assert.Equal("""{"item1":2,"item2":"a"}""", Serialize((2, "a")));
 
     [Fact]
     public void A_key_with_a_field_beside_its_properties_keeps_the_bytes_under_which_its_state_is_stored() =>
-        Assert.Equal("""{"id":7}""", Written(new Key(7) { Note = "seen" }));
+        Assert.Equal("""{"id":7}""", Serialize(new Key(7) { Note = "seen" }));
 
-    private static string Written<T>(T value)
+    private static string Serialize<T>(T value)
     {
         var ofStreams = new ArrayBufferWriter<byte>();
         var ofClient = new ArrayBufferWriter<byte>();

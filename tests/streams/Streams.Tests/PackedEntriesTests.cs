@@ -37,7 +37,7 @@ public sealed class PackedEntriesTests
             if (i % 20_000 == 0)
             {
                 Assert.Equal(expected.Select(Text), table.Sort(_ => true).Select(Text));
-                Assert.Equal(expected.Sum(pair => StoreSize.Of(pair.Key, pair.Value ?? [])), table.Bytes);
+                Assert.Equal(expected.Sum(pair => StoreSize.EstimateEntryBytes(pair.Key, pair.Value ?? [])), table.Bytes);
                 table.Clear(willRefill: true);
                 expected.Clear();
             }
@@ -71,7 +71,7 @@ public sealed class PackedEntriesTests
         {
             var name = $"k{random.Next(200)}";
             var key = Encoding.UTF8.GetBytes(name);
-            var before = buffer.Copy(key);
+            var before = buffer.CopyChange(key);
             var expectedBefore = expected.TryGetValue(name, out var known) ? known.Text : null;
             if (random.Next(10) == 0)
             {
@@ -104,7 +104,7 @@ public sealed class PackedEntriesTests
                 Assert.Equal(expected.Values.Sum(change => change.Bytes), buffer.Bytes);
                 Assert.Equal(
                     expected.Select(pair => $"{pair.Key} {pair.Value.Text}"),
-                    buffer.InOrder().Select(pair => $"{Encoding.UTF8.GetString(pair.Key.Span)} {Text(pair.Change)}"));
+                    buffer.EnumerateInOrder().Select(pair => $"{Encoding.UTF8.GetString(pair.Key.Span)} {Text(pair.Change)}"));
                 buffer.Clear();
                 expected.Clear();
             }

@@ -279,8 +279,8 @@ public sealed class InProcessCluster : IAsyncDisposable
 
     private NodeConfiguration Configure(int id, string? folder, int? clusterPort, string? join, string[] more)
     {
-        string[] listener = Sets(more, "listeners=") ? [] : ["--listen", "127.0.0.1:0"];
-        string[] timeouts = Sets(more, SessionTimeout) ? [] : LongTimeouts;
+        string[] listener = HasSetting(more, "listeners=") ? [] : ["--listen", "127.0.0.1:0"];
+        string[] timeouts = HasSetting(more, SessionTimeout) ? [] : LongTimeouts;
         var disabledHttpPorts = Modules.SelectMany(module => module.Ports)
             .Where(port => port.IsHttp)
             .SelectMany(port => new[] { port.Option, ServiceAddress.None });
@@ -296,6 +296,6 @@ public sealed class InProcessCluster : IAsyncDisposable
         return NodeConfiguration.Load(CommandLine.Parse(Modules, arguments), []);
     }
 
-    private static bool Sets(string[] arguments, string prefix) =>
+    private static bool HasSetting(string[] arguments, string prefix) =>
         Array.Exists(arguments, argument => argument.StartsWith(prefix, StringComparison.Ordinal));
 }

@@ -116,15 +116,15 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
         Fault?.Invoke(DiskOperation.Open, path);
         lock (_lock)
         {
-            if (_files.TryGetValue(path, out var file)) return HandleOf(file);
+            if (_files.TryGetValue(path, out var file)) return OpenHandle(file);
             if (opening != FileOpenMode.ReadWrite) throw new FileNotFoundException("No such file.", path);
             if (!_folders.Contains(Path.GetDirectoryName(path)!)) throw new DirectoryNotFoundException(path);
             rules.CheckName(path);
             ThrowIfOpen(path);
             file = new FaultyFile(path);
             _files.Add(path, file);
-            Named(() => _files.Remove(path));
-            return HandleOf(file);
+            RecordNameChange(() => _files.Remove(path));
+            return OpenHandle(file);
         }
     }
 
@@ -159,7 +159,7 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
         Fault?.Invoke(DiskOperation.Delete, path);
         lock (_lock)
         {
-            if (_files.Remove(path, out var file)) Named(() => _files[path] = file);
+            if (_files.Remove(path, out var file)) RecordNameChange(() => _files[path] = file);
         }
     }
 
@@ -185,7 +185,7 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
             var replaced = _files.GetValueOrDefault(to);
             file.Path = to;
             _files[to] = file;
-            Named(() =>
+            RecordNameChange(() =>
             {
                 _files.Remove(to);
                 if (replaced is not null) _files[to] = replaced;
@@ -249,12 +249,12 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
         }
     }
 
-    private void Named(Action undo)
+    private void RecordNameChange(Action undo)
     {
         if (ForgetsNames) _unsyncedNames.Push(undo);
     }
 
-    private Handle HandleOf(FaultyFile file)
+    private Handle OpenHandle(FaultyFile file)
     {
         Interlocked.Increment(ref _handles);
         file.OpenHandles++;

@@ -17,7 +17,7 @@ public static class FreePorts
     private const int BlockSize = 200;
 
     private static readonly string Folder = Path.Combine(Path.GetTempPath(), $"milena-ports-{Environment.UserName}");
-    private static readonly Lock Handing = new();
+    private static readonly Lock AllocationLock = new();
 
     /// <summary>
     /// The first port of each block of this process, with the open file that keeps others away. The system closes it however the process ends.
@@ -38,13 +38,13 @@ public static class FreePorts
     public static int InARow(int count)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(count, BlockSize);
-        lock (Handing)
+        lock (AllocationLock)
         {
             while (true)
             {
                 if (_next + count > _end)
                 {
-                    _next = NextBlock();
+                    _next = ReserveBlock();
                     _end = _next + BlockSize;
                 }
 
@@ -59,7 +59,7 @@ public static class FreePorts
     }
 
     /// <returns>The first port of a block that no other process has; where there is none left, of one that this process had before.</returns>
-    private static int NextBlock()
+    private static int ReserveBlock()
     {
         Directory.CreateDirectory(Folder);
         const int count = (Highest - Lowest) / BlockSize;

@@ -93,7 +93,7 @@ public sealed class NodeProcess : IDisposable
             : "Debug";
 
     /// <summary>Starts the program and waits for the line that it prints when clients may come.</summary>
-    public NodeProcess Start(params string[] more) => StartCommand(CommandWith(more));
+    public NodeProcess Start(params string[] more) => StartCommand(BuildStartCommand(more));
 
     /// <summary>As <see cref="Start"/>, with a script or another whole command that starts a node. It finds <c>milena</c> on its path.</summary>
     /// <remarks>The command gets nothing added: it has to name <see cref="Data"/> and <see cref="Address"/> itself.</remarks>
@@ -123,7 +123,7 @@ public sealed class NodeProcess : IDisposable
     /// <param name="signal"><c>TERM</c> or <c>KILL</c>.</param>
     public void StartAndEnd(TimeSpan after, string signal, params string[] more)
     {
-        var program = Launch(CommandWith(more));
+        var program = Launch(BuildStartCommand(more));
         if (program.TryWaitForExit(after) is { } exitCode)
         {
             throw new InvalidOperationException($"milena ended by itself while it started, with exit code {exitCode}: {Output}");
@@ -198,7 +198,7 @@ public sealed class NodeProcess : IDisposable
         }
     }
 
-    private string[] CommandWith(string[] more)
+    private string[] BuildStartCommand(string[] more)
     {
         // The short form for one plain listener would win over several.
         string[] listen = Array.Exists(more, argument => argument.StartsWith("listeners=", StringComparison.Ordinal)) ? [] : ["--listen", Address];

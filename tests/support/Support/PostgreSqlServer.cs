@@ -27,7 +27,7 @@ public sealed class PostgreSqlServer : IDisposable
             Run("chown", "postgres", _data);
         }
 
-        RunOwn("initdb", "-D", _data, "-U", "postgres", "-A", "trust", "-E", "UTF8", "--locale=C", "-N");
+        RunPostgresProgram("initdb", "-D", _data, "-U", "postgres", "-A", "trust", "-E", "UTF8", "--locale=C", "-N");
         Start();
     }
 
@@ -55,12 +55,12 @@ public sealed class PostgreSqlServer : IDisposable
         File.Delete(log);
     }
 
-    public void Start() => RunOwn(
+    public void Start() => RunPostgresProgram(
         "pg_ctl", "start", "-D", _data, "-w", "-t", "170", "-l", Path.Combine(_data, "log"), "-o",
         $"-p {Port} -k {_data} -c listen_addresses=127.0.0.1{string.Concat(_settings.Select(setting => $" -c {setting}"))}");
 
     /// <param name="mode">With <c>fast</c>, the server waits until readers of its log have confirmed all of it.</param>
-    public void Stop(string mode = "immediate") => RunOwn("pg_ctl", "stop", "-D", _data, "-m", mode, "-w", "-t", "170");
+    public void Stop(string mode = "immediate") => RunPostgresProgram("pg_ctl", "stop", "-D", _data, "-m", mode, "-w", "-t", "170");
 
     public void Dispose()
     {
@@ -68,7 +68,7 @@ public sealed class PostgreSqlServer : IDisposable
         Directory.Delete(_data, recursive: true);
     }
 
-    private void RunOwn(string program, params string[] arguments)
+    private void RunPostgresProgram(string program, params string[] arguments)
     {
         var path = Path.Combine(_programs, program);
         if (Environment.UserName == "root")

@@ -24,8 +24,8 @@ public sealed class RunningProgram : IDisposable
     {
         start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
         _process = Process.Start(start)!;
-        _process.OutputDataReceived += (_, line) => Take(line.Data, _output, onLine: null);
-        _process.ErrorDataReceived += (_, line) => Take(line.Data, _error, onErrorLine);
+        _process.OutputDataReceived += (_, line) => AppendLine(line.Data, _output, onLine: null);
+        _process.ErrorDataReceived += (_, line) => AppendLine(line.Data, _error, onErrorLine);
         _process.BeginOutputReadLine();
         _process.BeginErrorReadLine();
     }
@@ -129,7 +129,7 @@ public sealed class RunningProgram : IDisposable
     }
 
     /// <param name="line">Null at the end of a pipe.</param>
-    private void Take(string? line, StringBuilder lines, Action<string>? onLine)
+    private void AppendLine(string? line, StringBuilder lines, Action<string>? onLine)
     {
         lock (_printed)
         {

@@ -19,7 +19,7 @@ public static class Wait
         await task.WaitAsync(Timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         if (!task.IsCompleted)
         {
-            throw TimedOut(what);
+            throw CreateTimeoutError(what);
         }
 
         await task;
@@ -54,7 +54,7 @@ public static class Wait
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             if (timeout.IsCancellationRequested)
             {
-                throw TimedOut($"{expected}\n{(describe is null ? value : describe(value))}");
+                throw CreateTimeoutError($"{expected}\n{(describe is null ? value : describe(value))}");
             }
 
             await change;
@@ -93,10 +93,10 @@ public static class Wait
 
             if (began.Elapsed > Timeout)
             {
-                throw TimedOut($"{expected}\n{(describe is null ? value : describe(value))}");
+                throw CreateTimeoutError($"{expected}\n{(describe is null ? value : describe(value))}");
             }
 
-            await Task.Delay(Pause(began.Elapsed));
+            await Task.Delay(GetPollInterval(began.Elapsed));
         }
     }
 
@@ -137,7 +137,7 @@ public static class Wait
                 return false;
             }
 
-            Thread.Sleep(Pause(began.Elapsed));
+            Thread.Sleep(GetPollInterval(began.Elapsed));
         }
 
         return true;
@@ -154,7 +154,7 @@ public static class Wait
     }
 
     /// <summary>A long wait asks less often, and leaves the CPU to what it waits for.</summary>
-    private static TimeSpan Pause(TimeSpan waited) => TimeSpan.FromMilliseconds(Math.Clamp(waited.TotalMilliseconds / 20, 20, 100));
+    private static TimeSpan GetPollInterval(TimeSpan waited) => TimeSpan.FromMilliseconds(Math.Clamp(waited.TotalMilliseconds / 20, 20, 100));
 
-    private static TimeoutException TimedOut(string? what) => new($"Not within {Timeout}: {what}");
+    private static TimeoutException CreateTimeoutError(string? what) => new($"Not within {Timeout}: {what}");
 }

@@ -69,7 +69,7 @@ internal sealed class ClientComparison(
                 foreach (var way in ways)
                 {
                     await broker.WithTopicAsync(
-                        workload.Partitions, async topic => inTurn.AddRange(await RunOursAsync(way.Name, way.Connect, workload, topic)));
+                        workload.Partitions, async topic => inTurn.AddRange(await RunMilenaAsync(way.Name, way.Connect, workload, topic)));
                 }
 
                 runs.AddRange(turn > 0 ? inTurn : []);
@@ -141,7 +141,7 @@ internal sealed class ClientComparison(
         return [produced, consumed];
     }
 
-    private async Task<ClientRun[]> RunOursAsync(string name, Func<ClientOptions, MilenaClient> connect, Workload workload, string topic)
+    private async Task<ClientRun[]> RunMilenaAsync(string name, Func<ClientOptions, MilenaClient> connect, Workload workload, string topic)
     {
         var values = Payloads.Make(workload.RecordBytes);
         var records = RecordsOf(workload);

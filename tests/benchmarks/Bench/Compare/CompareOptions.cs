@@ -103,7 +103,7 @@ public sealed record CompareOptions
         var names = value.Split(',', StringSplitOptions.TrimEntries);
         if (names.Except(known).FirstOrDefault() is { } unknown)
         {
-            throw Wrong($"{option} takes {string.Join(", ", known)}, not '{unknown}'.");
+            throw CreateUsageError($"{option} takes {string.Join(", ", known)}, not '{unknown}'.");
         }
 
         return names;
@@ -111,32 +111,32 @@ public sealed record CompareOptions
 
     private CompareOptions ApplyOption(string name, string value) => name switch
     {
-        _ when value.Length == 0 => throw Wrong($"The option {name} needs a value."),
+        _ when value.Length == 0 => throw CreateUsageError($"The option {name} needs a value."),
         "--rows" => this with { RowNames = ParseNames(name, value, Row.All.Select(row => row.Name)) },
         "--systems" => this with { Systems = ParseNames(name, value, new CompareOptions().Systems) },
         "--milena" => this with { MilenaProgram = Path.GetFullPath(value) },
         "--baseline" => this with { BaselineProgram = Path.GetFullPath(value) },
         "--nodes" when value is "1" or "3" => this with { Nodes = int.Parse(value, null) },
-        "--nodes" => throw Wrong($"--nodes takes 1 or 3, not '{value}'."),
-        "--rounds" => this with { Rounds = Integer(name, value, 1, MaxRounds) },
-        "--seconds" => this with { Duration = Seconds(name, value, 0.1) },
-        "--warm-up" => this with { ChosenWarmUp = Seconds(name, value, 0) },
-        "--scale" => this with { Scale = Number(name, value, 0.01, 6) },
+        "--nodes" => throw CreateUsageError($"--nodes takes 1 or 3, not '{value}'."),
+        "--rounds" => this with { Rounds = ParseInteger(name, value, 1, MaxRounds) },
+        "--seconds" => this with { Duration = ParseSeconds(name, value, 0.1) },
+        "--warm-up" => this with { ChosenWarmUp = ParseSeconds(name, value, 0) },
+        "--scale" => this with { Scale = ParseNumber(name, value, 0.01, 6) },
         "--json" => this with { JsonFile = Path.GetFullPath(value) },
-        _ => throw Wrong($"Unknown option '{name}'."),
+        _ => throw CreateUsageError($"Unknown option '{name}'."),
     };
 
     private void CheckCombination()
     {
         if (Rows.FirstOrDefault(row => !FindSystems(row).Any()) is { } impossible)
         {
-            throw Wrong($"The row {impossible.Name} cannot measure {string.Join(", ", Systems)} with --nodes {Nodes}.");
+            throw CreateUsageError($"The row {impossible.Name} cannot measure {string.Join(", ", Systems)} with --nodes {Nodes}.");
         }
 
         var lacksSystem = new CompareOptions().Systems.Except(Systems).Any();
         if (WritesPages && (IsTrial || lacksSystem || RowNames is not null))
         {
-            throw Wrong("--write needs all rows and systems, no --scale, and at least the default rounds, seconds and warm-up.");
+            throw CreateUsageError("--write needs all rows and systems, no --scale, and at least the default rounds, seconds and warm-up.");
         }
     }
 }

@@ -45,12 +45,12 @@ internal sealed class IdleCluster(IEnumerable<KeyValuePair<string, string>> sett
             await Task.WhenAll(some.Select(node => Task.Run(() => node.Start(_join, _settings))));
         }
 
-        Wait.Until(() => Registered() == count, () => $"{count} nodes are registered; there are {Registered()}");
-        Wait.Until(() => count < Voters || Parts().Values.Count(part => part != QuorumPart.Observer) == Voters, () => $"{Voters} nodes vote");
+        Wait.Until(() => CountRegisteredBrokers() == count, () => $"{count} nodes are registered; there are {CountRegisteredBrokers()}");
+        Wait.Until(() => count < Voters || ReadQuorumRoles().Values.Count(part => part != QuorumPart.Observer) == Voters, () => $"{Voters} nodes vote");
     }
 
     /// <summary>What each node, by its id, does for the metadata quorum.</summary>
-    public IReadOnlyDictionary<int, QuorumPart> Parts()
+    public IReadOnlyDictionary<int, QuorumPart> ReadQuorumRoles()
     {
         var request = new DescribeQuorumRequest { Topics = [new() { TopicName = MetadataTopic, Partitions = [new()] }] };
         var quorum = Ask<DescribeQuorumResponse>(ApiKey.DescribeQuorum, 2, request).Topics.SelectMany(topic => topic.Partitions).FirstOrDefault();
@@ -70,7 +70,7 @@ internal sealed class IdleCluster(IEnumerable<KeyValuePair<string, string>> sett
 
     public void Dispose() => Parallel.ForEach(_nodes, node => node.Process.Dispose());
 
-    private int Registered() => Ask<MetadataResponse>(ApiKey.Metadata, 12, new MetadataRequest { Topics = [] }).Brokers.Count;
+    private int CountRegisteredBrokers() => Ask<MetadataResponse>(ApiKey.Metadata, 12, new MetadataRequest { Topics = [] }).Brokers.Count;
 
     private TResponse Ask<TResponse>(ApiKey key, short version, IRequestMessage request)
         where TResponse : class, IResponseMessage

@@ -26,16 +26,16 @@ internal sealed class IdleTable(TextWriter output)
             result.Partitions,
             result.Who,
             result.Count,
-            Text(each.CpuMs, "0.0"),
-            Text(each.Switches),
-            Text(each.BytesSent[Channel.Akka]),
-            Text(each.BytesSent[Channel.Quorum]),
-            Text(each.BytesSent[Channel.Kafka]),
-            Text(each.Segments),
-            Text(each.MemoryBytes / (1 << 20))));
+            FormatNumber(each.CpuMs, "0.0"),
+            FormatNumber(each.Switches),
+            FormatNumber(each.BytesSent[Channel.Akka]),
+            FormatNumber(each.BytesSent[Channel.Quorum]),
+            FormatNumber(each.BytesSent[Channel.Kafka]),
+            FormatNumber(each.Segments),
+            FormatNumber(each.MemoryBytes / (1 << 20))));
     }
 
-    private static string Text(double number, string format = "0") => number.ToString(format, CultureInfo.InvariantCulture);
+    private static string FormatNumber(double number, string format = "0") => number.ToString(format, CultureInfo.InvariantCulture);
 }
 
 /// <summary>The same as one JSON object, for programs.</summary>

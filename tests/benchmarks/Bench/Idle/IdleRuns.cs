@@ -29,7 +29,7 @@ internal sealed class IdleRuns(BenchOptions options, Action<IdleResult> report, 
     {
         if (partitions == 0)
         {
-            await CheckAsync(cluster, partitions);
+            await MeasureUsageAsync(cluster, partitions);
             return;
         }
 
@@ -40,16 +40,16 @@ internal sealed class IdleRuns(BenchOptions options, Action<IdleResult> report, 
             Settings = []
         };
         using var broker = await Broker.ConnectAsync(topic);
-        await broker.WithTopicAsync(partitions, _ => CheckAsync(cluster, partitions));
+        await broker.WithTopicAsync(partitions, _ => MeasureUsageAsync(cluster, partitions));
     }
 
-    private async Task CheckAsync(IdleCluster cluster, int partitions)
+    private async Task MeasureUsageAsync(IdleCluster cluster, int partitions)
     {
         await Task.Delay(options.WarmUp, stop);
-        var parts = cluster.Parts();
-        var before = Usage(cluster);
+        var parts = cluster.ReadQuorumRoles();
+        var before = ReadUsage(cluster);
         await Task.Delay(options.Duration, stop);
-        var after = Usage(cluster);
+        var after = ReadUsage(cluster);
         var rates = cluster.Nodes.ToDictionary(node => node.Id, node => after[node.Id].Since(before[node.Id]));
         Report("all", rates.Values);
         foreach (var part in parts.GroupBy(node => node.Value, node => rates[node.Key]).OrderBy(part => part.Key))
@@ -61,7 +61,7 @@ internal sealed class IdleRuns(BenchOptions options, Action<IdleResult> report, 
             report(new(cluster.Nodes.Count, partitions, who, some.Count, NodeRates.Mean(some)));
     }
 
-    private static Dictionary<int, NodeUsage> Usage(IdleCluster cluster)
+    private static Dictionary<int, NodeUsage> ReadUsage(IdleCluster cluster)
     {
         var sockets = SocketCounters.Read(cluster.Nodes.SelectMany(node => node.Ports).ToDictionary());
         return cluster.Nodes.ToDictionary(node => node.Id, node => NodeUsage.Of(node.Process, sockets));

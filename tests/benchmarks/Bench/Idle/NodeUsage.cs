@@ -20,7 +20,7 @@ internal sealed record NodeUsage(
         return new(
             TimeProvider.System.GetTimestamp(),
             process.TotalProcessorTime,
-            SwitchesOf(node.ProcessId),
+            ReadContextSwitches(node.ProcessId),
             sockets[node.ProcessId].ToDictionary(socket => socket.Ends),
             process.WorkingSet64);
     }
@@ -40,7 +40,7 @@ internal sealed record NodeUsage(
             MemoryBytes);
     }
 
-    private static Dictionary<string, long> SwitchesOf(int process)
+    private static Dictionary<string, long> ReadContextSwitches(int process)
     {
         var switches = new Dictionary<string, long>();
         foreach (var thread in Directory.GetDirectories(string.Create(CultureInfo.InvariantCulture, $"/proc/{process}/task")))

@@ -26,9 +26,9 @@ internal sealed record EventStoreOptions
 
     /// <returns>Null if an argument is wrong.</returns>
     public static EventStoreOptions? TryParse(string[] arguments) =>
-        arguments.Chunk(2).Aggregate((EventStoreOptions?)new EventStoreOptions(), (options, option) => options?.With(option));
+        arguments.Chunk(2).Aggregate((EventStoreOptions?)new EventStoreOptions(), (options, option) => options?.ApplyOption(option));
 
-    private EventStoreOptions? With(string[] option) => option switch
+    private EventStoreOptions? ApplyOption(string[] option) => option switch
     {
         ["--only", var parts] when parts.Split(',').All(AllParts.Contains) => this with { Parts = parts.Split(',') },
         [var name, var text] when int.TryParse(text, CultureInfo.InvariantCulture, out var number) && number > 0 => name switch

@@ -21,9 +21,9 @@ internal sealed record NexmarkOptions
 
     /// <returns>Null if an argument is wrong.</returns>
     public static NexmarkOptions? TryParse(string[] arguments) =>
-        arguments.Chunk(2).Aggregate((NexmarkOptions?)new NexmarkOptions(), (options, option) => options?.With(option));
+        arguments.Chunk(2).Aggregate((NexmarkOptions?)new NexmarkOptions(), (options, option) => options?.ApplyOption(option));
 
-    private NexmarkOptions? With(string[] option) => option switch
+    private NexmarkOptions? ApplyOption(string[] option) => option switch
     {
         ["--events", var text] when int.TryParse(text, CultureInfo.InvariantCulture, out var count) && count > 0 => this with { Events = count },
         ["--queries", var names] when names.Split(',').All(name => NexmarkQueries.All.Any(query => query.Name == name)) =>

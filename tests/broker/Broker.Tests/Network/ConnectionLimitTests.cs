@@ -63,7 +63,7 @@ public class ConnectionLimitTests : SocketTest
         server.Open();
         foreach (var client in clients)
         {
-            await IsServedAsync(client);
+            await AssertServedAsync(client);
             client.Dispose();
         }
     }
@@ -75,8 +75,8 @@ public class ConnectionLimitTests : SocketTest
         await using var server = await StartServerAsync(limits: ConnectionLimits.None.Within(descriptors: 404));
         var first = server.Connect();
         using var second = server.Connect();
-        await IsServedAsync(first);
-        await IsServedAsync(second);
+        await AssertServedAsync(first);
+        await AssertServedAsync(second);
         using (var third = server.Connect())
         {
             await third.ClosedAsync("a third connection");
@@ -85,7 +85,7 @@ public class ConnectionLimitTests : SocketTest
         first.Dispose();
         await server.WaitForCapacityAsync(1);
         using var fourth = server.Connect();
-        await IsServedAsync(fourth);
+        await AssertServedAsync(fourth);
 
         server.Quota.Change(ConnectionLimits.None with { MaxConnectionsPerAddress = 1 });
         using var fifth = server.Connect();
@@ -93,7 +93,7 @@ public class ConnectionLimitTests : SocketTest
 
         await new AddressLimits(server.Quota, NullLoggerFactory.Instance).ChangeAsync("127.0.0.1:5");
         using var sixth = server.Connect();
-        await IsServedAsync(sixth);
+        await AssertServedAsync(sixth);
     }
 
     [Fact]
@@ -165,7 +165,7 @@ public class ConnectionLimitTests : SocketTest
         client.Send(ApiKey.Metadata, MetadataVersion, 2, AnyRequest);
         for (var i = 0; i < 20; i++)
         {
-            await IsServedAsync(other);
+            await AssertServedAsync(other);
         }
 
         await server.PassUntilAsync(server.Dispatcher.ArrivalsAsync(1), TimeSpan.FromMilliseconds(250));
@@ -180,7 +180,7 @@ public class ConnectionLimitTests : SocketTest
         await using var server = await StartServerAsync(
             new NetworkSettings { IsForBrokers = true }, ConnectionLimits.None with { MaxConnections = 0, MaxNewPerSecond = 0 });
         using var follower = server.Connect();
-        await IsServedAsync(follower);
+        await AssertServedAsync(follower);
     }
 
     [Fact]
@@ -188,7 +188,7 @@ public class ConnectionLimitTests : SocketTest
     {
         await using var server = await StartServerAsync(limits: ConnectionLimits.None with { MaxNewPerSecond = 1 });
         using var first = server.Connect();
-        await IsServedAsync(first);
+        await AssertServedAsync(first);
         using var second = server.Connect();
         second.Send(ApiKey.ApiVersions, 0, 9, new ApiVersionsRequest());
         var response = second.ReadCorrelationIdAsync();
@@ -203,7 +203,7 @@ public class ConnectionLimitTests : SocketTest
         await using var server = await StartServerAsync(new NetworkSettings { MaxIdle = TimeSpan.FromMinutes(10) });
         using var silent = server.Connect();
         using var waiting = server.Connect();
-        await IsServedAsync(silent);
+        await AssertServedAsync(silent);
         waiting.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
         await server.Dispatcher.ArrivalsAsync(1);
         await server.PassUntilAsync(silent.ClosedAsync("ten silent minutes"), TimeSpan.FromMinutes(11));
@@ -216,9 +216,9 @@ public class ConnectionLimitTests : SocketTest
     {
         await using var server = await StartServerAsync(new NetworkSettings { MaxIdle = TimeSpan.FromMilliseconds(-1) });
         using var client = server.Connect();
-        await IsServedAsync(client);
+        await AssertServedAsync(client);
         server.Time.Advance(TimeSpan.FromDays(1));
-        await IsServedAsync(client);
+        await AssertServedAsync(client);
     }
 
     [Fact]
@@ -282,7 +282,7 @@ public class ConnectionLimitTests : SocketTest
         await server.WaitForCapacityAsync(0);
     }
 
-    private static async Task IsServedAsync(RawClient client)
+    private static async Task AssertServedAsync(RawClient client)
     {
         client.Send(ApiKey.ApiVersions, 0, 9, new ApiVersionsRequest());
         Assert.Equal(9, await client.ReadCorrelationIdAsync());

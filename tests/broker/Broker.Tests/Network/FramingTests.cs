@@ -164,7 +164,7 @@ public class FramingTests : SocketTest
         { "a negative version", Header((short)ApiKey.Metadata, -1) },
         {
             "a body that is cut short",
-            Cut(RawClient.Frame(ApiKey.Metadata, MetadataVersion, 1, new MetadataRequest { Topics = [new() { Name = "cut" }] }))
+            TruncateFrame(RawClient.Frame(ApiKey.Metadata, MetadataVersion, 1, new MetadataRequest { Topics = [new() { Name = "cut" }] }))
         },
     };
 
@@ -189,7 +189,7 @@ public class FramingTests : SocketTest
     {
         await using var server = await StartServerAsync();
         using var client = server.Connect();
-        client.Send(Longer(RawClient.Frame(ApiKey.Metadata, 13, 3, new MetadataRequest { Topics = null })));
+        client.Send(PadFrame(RawClient.Frame(ApiKey.Metadata, 13, 3, new MetadataRequest { Topics = null })));
         await server.Dispatcher.ArrivalsAsync(1);
         Assert.Null(((MetadataRequest)server.Dispatcher[3].Request).Topics);
         server.Dispatcher.Respond(3, new MetadataResponse());
@@ -247,7 +247,7 @@ public class FramingTests : SocketTest
         return [.. RawClient.Size(bytes.Length), .. bytes];
     }
 
-    private static byte[] Cut(byte[] frame) => [.. RawClient.Size(frame.Length - sizeof(int) - 3), .. frame[sizeof(int)..^3]];
+    private static byte[] TruncateFrame(byte[] frame) => [.. RawClient.Size(frame.Length - sizeof(int) - 3), .. frame[sizeof(int)..^3]];
 
-    private static byte[] Longer(byte[] frame) => [.. RawClient.Size(frame.Length - sizeof(int) + 3), .. frame[sizeof(int)..], 0, 0, 0];
+    private static byte[] PadFrame(byte[] frame) => [.. RawClient.Size(frame.Length - sizeof(int) + 3), .. frame[sizeof(int)..], 0, 0, 0];
 }

@@ -9,7 +9,7 @@ public class MemoryBudgetTests : SocketTest
     private const short ProduceVersion = 9;
     private const int MiB = 1 << 20;
 
-    private static readonly byte[] Produce = RawClient.Frame(ApiKey.Produce, ProduceVersion, 1, Of(new byte[3 * MiB]));
+    private static readonly byte[] Produce = RawClient.Frame(ApiKey.Produce, ProduceVersion, 1, CreateProduceRequest(new byte[3 * MiB]));
 
     [Fact]
     public async Task Requests_that_are_only_announced_stop_nobody()
@@ -47,7 +47,7 @@ public class MemoryBudgetTests : SocketTest
     {
         await using var server = await StartServerAsync(new NetworkSettings { MaxInFlightBytes = 4 * MiB });
         var uploads = Enumerable.Range(0, 5)
-            .Select(id => (Client: server.Connect(), Bytes: RawClient.Frame(ApiKey.Produce, ProduceVersion, id, Of(new byte[3 * MiB])))).ToList();
+            .Select(id => (Client: server.Connect(), Bytes: RawClient.Frame(ApiKey.Produce, ProduceVersion, id, CreateProduceRequest(new byte[3 * MiB])))).ToList();
         // What the server does not read yet may be more than the system keeps for a connection: then sending waits.
         var halves = uploads.ConvertAll(upload => Task.Run(() => upload.Client.Send(upload.Bytes[..(MiB + (MiB / 2))])));
         await server.WhenBudgetAsync(budget => budget.Held >= 4 * MiB);
@@ -99,7 +99,7 @@ public class MemoryBudgetTests : SocketTest
         using var second = server.Connect();
         first.Send(Produce);
         await server.Dispatcher.ArrivalsAsync(1);
-        second.Send(RawClient.Frame(ApiKey.Produce, ProduceVersion, 2, Of(new byte[MiB])));
+        second.Send(RawClient.Frame(ApiKey.Produce, ProduceVersion, 2, CreateProduceRequest(new byte[MiB])));
         await server.WhenBudgetAsync(budget => budget.IsShort);
 
         using var follower = server.Connect();
@@ -139,6 +139,6 @@ public class MemoryBudgetTests : SocketTest
         Assert.Equal(0, server.Budget.Held);
     }
 
-    private static ProduceRequest Of(byte[] records) =>
+    private static ProduceRequest CreateProduceRequest(byte[] records) =>
         new() { TopicData = [new() { Name = "orders", PartitionData = [new() { Records = new Records(records) }] }] };
 }

@@ -84,7 +84,7 @@ public class RecordsWriterTests : SocketTest
     [Trait("Set", "Full")]
     public async Task A_client_that_is_reset_in_the_middle_of_its_records_releases_everything(bool fromFile)
     {
-        using var log = Large();
+        using var log = CreateLargeLog();
         await using var server = await StartServerAsync();
         var records = new Watched(log.Read(0), fromFile);
         var later = new Watched(log.Read(0), fromFile);
@@ -108,7 +108,7 @@ public class RecordsWriterTests : SocketTest
     [Trait("Set", "Full")]
     public async Task A_segment_that_retention_deletes_meanwhile_still_arrives_whole(bool fromFile)
     {
-        using var log = Large();
+        using var log = CreateLargeLog();
         await using var server = await StartServerAsync();
         using var client = server.Connect();
         var expected = log.BytesOf(0);
@@ -131,7 +131,7 @@ public class RecordsWriterTests : SocketTest
     [InlineData(false)]
     public async Task A_segment_that_is_cut_meanwhile_closes_the_connection_with_a_reason(bool fromFile)
     {
-        using var log = Large();
+        using var log = CreateLargeLog();
         var reported = new CapturedLogs();
         await using var server = await StartServerAsync(logs: reported);
         using var client = server.Connect();
@@ -192,7 +192,7 @@ public class RecordsWriterTests : SocketTest
     }
 
     /// <summary>More than the system keeps for a connection, so that a client that stops reading stops the sending.</summary>
-    private static LogOnDisk Large() => new(LargeBatches, LargeBatchBytes, segmentBytes: 1 << 30);
+    private static LogOnDisk CreateLargeLog() => new(LargeBatches, LargeBatchBytes, segmentBytes: 1 << 30);
 
     private static async Task FetchAsync(Server server, RawClient client, int id, IRecordsSource records)
     {

@@ -53,7 +53,7 @@ public class TlsTests : SocketTest, IDisposable
         {
             var sent = new byte[id % 2 == 0 ? 3_000_000 : 10];
             random.NextBytes(sent);
-            client.Send(ApiKey.JoinGroup, 5, id, Joining(sent));
+            client.Send(ApiKey.JoinGroup, 5, id, CreateJoinRequest(sent));
             await server.Dispatcher.ArrivalsAsync(1);
             Assert.Equal(sent, ((JoinGroupRequest)server.Dispatcher[id].Request).Protocols[0].Metadata.ToArray());
             server.Dispatcher.Respond(id, new JoinGroupResponse());
@@ -189,7 +189,7 @@ public class TlsTests : SocketTest, IDisposable
         Assert.Contains(file, error.Message, StringComparison.Ordinal);
     }
 
-    private static JoinGroupRequest Joining(byte[] metadata) =>
+    private static JoinGroupRequest CreateJoinRequest(byte[] metadata) =>
         new() { GroupId = "g", MemberId = "m", ProtocolType = "consumer", Protocols = [new() { Name = "range", Metadata = metadata }] };
 
     private async Task<string> PrincipalAsync(Server server, int id, string? file)

@@ -20,8 +20,8 @@ public sealed class ElectionTests
     public void There_is_one_vote_in_an_epoch_also_after_a_restart()
     {
         var replica = new MachineFixture(stored: new ElectionState(4, null, KeyOf(2)));
-        Assert.False(Granted(replica.Ask<VoteResponse>(Vote(candidate: 3, epoch: 4))));
-        Assert.True(Granted(replica.Ask<VoteResponse>(Vote(candidate: 2, epoch: 4))));
+        Assert.False(IsGranted(replica.Ask<VoteResponse>(Vote(candidate: 3, epoch: 4))));
+        Assert.True(IsGranted(replica.Ask<VoteResponse>(Vote(candidate: 2, epoch: 4))));
     }
 
     [Theory]
@@ -34,7 +34,7 @@ public sealed class ElectionTests
         var replica = new MachineFixture(stored: new ElectionState(7, null, null), log: [Batch(0, 1, 2), Batch(2, 2, 3)]);
         replica.Ask<VoteResponse>(Vote(candidate: 2, epoch: 7, lastOffset, lastEpoch));
         replica.SyncElection();
-        Assert.Equal(granted, Granted(replica.ResponseTo<VoteResponse>(replica.LastRequestId)));
+        Assert.Equal(granted, IsGranted(replica.ResponseTo<VoteResponse>(replica.LastRequestId)));
     }
 
     [Fact]
@@ -72,9 +72,9 @@ public sealed class ElectionTests
     {
         var replica = new MachineFixture().Follow();
         replica.Respond(replica.TakeSends<FetchRequest>()[^1], Fetched(2, 1, 0));
-        Assert.False(Granted(replica.Ask<VoteResponse>(Vote(candidate: 3, epoch: 1, preVote: true))));
+        Assert.False(IsGranted(replica.Ask<VoteResponse>(Vote(candidate: 3, epoch: 1, preVote: true))));
         replica.Pass(replica.Settings.FetchTimeoutMs * 5 / 4);
-        Assert.True(Granted(replica.Ask<VoteResponse>(Vote(candidate: 3, epoch: 1, preVote: true))));
+        Assert.True(IsGranted(replica.Ask<VoteResponse>(Vote(candidate: 3, epoch: 1, preVote: true))));
     }
 
     [Fact]
@@ -134,9 +134,9 @@ public sealed class ElectionTests
         var replica = new MachineFixture().Follow();
         replica.Respond(replica.TakeSends<FetchRequest>()[^1], Fetched(2, 1, 0));
         replica.Do(machine => machine.OnPeerDown(VoterOf(3).Peer, replica.NowMs));
-        Assert.False(Granted(replica.Ask<VoteResponse>(Vote(candidate: 3, epoch: 1, preVote: true))));
+        Assert.False(IsGranted(replica.Ask<VoteResponse>(Vote(candidate: 3, epoch: 1, preVote: true))));
         replica.Do(machine => machine.OnPeerDown(VoterOf(2).Peer, replica.NowMs));
-        Assert.True(Granted(replica.Ask<VoteResponse>(Vote(candidate: 3, epoch: 1, preVote: true))));
+        Assert.True(IsGranted(replica.Ask<VoteResponse>(Vote(candidate: 3, epoch: 1, preVote: true))));
         replica.Pass(replica.Settings.ElectionBackoffMaxMs / 20);
         Assert.Equal(QuorumRole.Prospective, replica.Machine.Role);
     }
@@ -218,5 +218,5 @@ public sealed class ElectionTests
         Assert.Equal(10, replica.Outputs.OfType<QuorumOutput.Respond>().Count());
     }
 
-    private static bool Granted(VoteResponse? response) => response!.Topics[0].Partitions[0].VoteGranted;
+    private static bool IsGranted(VoteResponse? response) => response!.Topics[0].Partitions[0].VoteGranted;
 }

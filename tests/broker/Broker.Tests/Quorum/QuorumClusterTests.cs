@@ -16,13 +16,13 @@ public sealed class QuorumClusterTests : IAsyncLifetime
     private readonly ITestOutputHelper _output;
     private readonly string _root = Directory.CreateTempSubdirectory("milena-quorum-").FullName;
     private readonly QuorumNode[] _nodes;
-    private readonly VoterSet _first;
+    private readonly VoterSet _initialVoters;
 
     public QuorumClusterTests(ITestOutputHelper output)
     {
         _output = output;
         _nodes = [.. Enumerable.Range(1, 3).Select(id => new QuorumNode(id, _root))];
-        _first = VoterSet.Of(_nodes.Select(node => node.Voter));
+        _initialVoters = VoterSet.Of(_nodes.Select(node => node.Voter));
     }
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -162,7 +162,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         foreach (var newcomer in _nodes[1..])
         {
             newcomer.Start(VoterSet.Empty, quorumNode.Voter.Peer);
-            var response = await quorumNode.Log!.RequestAsync(Add(newcomer), CancellationToken.None);
+            var response = await quorumNode.Log!.RequestAsync(CreateAddVoterRequest(newcomer), CancellationToken.None);
             Assert.Equal(ErrorCode.None, Assert.IsType<AddRaftVoterResponse>(response).ErrorCode);
         }
 
@@ -223,7 +223,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
             Assert.Equal(leader.Id, described.Topics[0].Partitions[0].LeaderId);
         }
 
-        Assert.Equal(ErrorCode.None, (await newcomer.Log!.QueryLeaderAsync<AddRaftVoterResponse>(Add(newcomer), Wait.Timeout)).ErrorCode);
+        Assert.Equal(ErrorCode.None, (await newcomer.Log!.QueryLeaderAsync<AddRaftVoterResponse>(CreateAddVoterRequest(newcomer), Wait.Timeout)).ErrorCode);
         await newcomer.WhenAsync(() => newcomer.Log.Status.IsVoter, "the newcomer to hear that it votes");
         var removal = new RemoveRaftVoterRequest { ClusterId = null, VoterId = 4, VoterDirectoryId = newcomer.Voter.Key.DirectoryId };
         Assert.Equal(ErrorCode.None, (await newcomer.Log.QueryLeaderAsync<RemoveRaftVoterResponse>(removal, Wait.Timeout)).ErrorCode);
@@ -233,7 +233,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
     [Fact]
     public async Task A_replica_that_knows_no_leader_says_so()
     {
-        _nodes[0].Start(_first);
+        _nodes[0].Start(_initialVoters);
         await Assert.ThrowsAsync<NotControllerException>(
             () => _nodes[0].Log!.QueryLeaderAsync<DescribeQuorumResponse>(new DescribeQuorumRequest(), Wait.Timeout));
     }
@@ -246,7 +246,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         await leader.AppendAsync("topic");
         var nobody = new QuorumNode(4, _root);
         await nobody.DisposeAsync();
-        var response = await leader.Log!.QueryLeaderAsync<AddRaftVoterResponse>(Add(nobody), Wait.Timeout);
+        var response = await leader.Log!.QueryLeaderAsync<AddRaftVoterResponse>(CreateAddVoterRequest(nobody), Wait.Timeout);
         Assert.Equal(ErrorCode.RequestTimedOut, response.ErrorCode);
         Assert.StartsWith("Nothing responds at ", response.ErrorMessage);
     }
@@ -319,7 +319,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
             foreach (var newcomer in nodes[1..])
             {
                 newcomer.Start(VoterSet.Empty, quorumNode.Voter.Peer);
-                var response = await quorumNode.Log!.RequestAsync(Add(newcomer), CancellationToken.None);
+                var response = await quorumNode.Log!.RequestAsync(CreateAddVoterRequest(newcomer), CancellationToken.None);
                 Assert.Equal(ErrorCode.None, Assert.IsType<AddRaftVoterResponse>(response).ErrorCode);
                 await newcomer.WhenAsync(() => newcomer.Topics.Contains("new"), $"everything at node {newcomer.Id}");
                 Assert.Equal(1, newcomer.Snapshots);
@@ -352,7 +352,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         }
     }
 
-    private static AddRaftVoterRequest Add(QuorumNode node) => new()
+    private static AddRaftVoterRequest CreateAddVoterRequest(QuorumNode node) => new()
     {
         ClusterId = "cluster",
         TimeoutMs = 600_000,
@@ -390,7 +390,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
     {
         foreach (var node in nodes)
         {
-            node.Start(_first);
+            node.Start(_initialVoters);
         }
     }
 

@@ -24,7 +24,7 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
     };
 
     private readonly ConcurrentDictionary<string, TaskCompletionSource> _awaited = new();
-    private readonly TestSignal _heard = new();
+    private readonly TestSignal _changed = new();
     private readonly string _directory;
     private bool _wasClean = true;
 
@@ -105,7 +105,7 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
 
     /// <summary>Checks a condition whenever one of the nodes has applied records, or its role, leader or voters have changed.</summary>
     public static Task WhenAsync(IEnumerable<QuorumNode> nodes, Func<bool> holds, string what) =>
-        Wait.WhenAsync(() => Task.WhenAny(nodes.SelectMany(node => new[] { node._heard.Next(), node.Log!.NextChange() })), holds, expected: what);
+        Wait.WhenAsync(() => Task.WhenAny(nodes.SelectMany(node => new[] { node._changed.Next(), node.Log!.NextChange() })), holds, expected: what);
 
     /// <inheritdoc cref="WhenAsync(IEnumerable{QuorumNode}, Func{bool}, string)"/>
     public Task WhenAsync(Func<bool> holds, string what) => WhenAsync([this], holds, what);
@@ -148,19 +148,19 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
             _awaited.GetValueOrDefault(topic.Name)?.TrySetResult();
         }
 
-        _heard.Notify();
+        _changed.Notify();
     }
 
     void IMetadataLogListener.BecameLeader(int epoch)
     {
         LeadsInEpoch = epoch;
-        _heard.Notify();
+        _changed.Notify();
     }
 
     void IMetadataLogListener.LostLeadership(Exception? cause)
     {
         LeadsInEpoch = 0;
-        _heard.Notify();
+        _changed.Notify();
     }
 
     void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) => Assert.Fail($"The disk failed under {logDirectory}: {error}");

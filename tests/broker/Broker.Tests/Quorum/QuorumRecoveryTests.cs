@@ -26,7 +26,7 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
     public void A_damaged_voter_keeps_its_vote_and_supports_no_log_that_lacks_what_it_acknowledged(bool hasSnapshot)
     {
         var losses = 0;
-        foreach (var (disk, damage) in Damaged(voters: 3, hasSnapshot))
+        foreach (var (disk, damage) in EnumerateDamagedDisks(voters: 3, hasSnapshot))
         {
             // The second start finds the files as the first has repaired them.
             for (var start = 0; start < 2; start++)
@@ -51,7 +51,7 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
     public void A_sole_voter_starts_with_all_its_records_or_refuses_and_changes_nothing(bool hasSnapshot)
     {
         var errors = 0;
-        foreach (var (disk, damage) in Damaged(voters: 1, hasSnapshot))
+        foreach (var (disk, damage) in EnumerateDamagedDisks(voters: 1, hasSnapshot))
         {
             var before = ContentOf(disk);
             try
@@ -76,7 +76,7 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
     [Fact]
     public void A_sole_voter_goes_on_before_the_damage_when_its_checkpoint_is_deleted()
     {
-        var disk = Written(voters: 1, hasSnapshot: false);
+        var disk = CreateIntactDisk(voters: 1, hasSnapshot: false);
         disk.CorruptByte(LogFiles.Path(Folder, 16, LogFiles.LogSuffix), 30);
         Assert.Contains("00000000000000000016.log", Assert.Throws<InvalidDataException>(() => Open(disk)).Message);
         disk.DeleteFile(Checkpoint);
@@ -87,7 +87,7 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
     [Fact]
     public void A_voter_whose_log_and_checkpoint_are_both_damaged_refuses_to_start()
     {
-        var disk = Written(voters: 3, hasSnapshot: false);
+        var disk = CreateIntactDisk(voters: 3, hasSnapshot: false);
         disk.CorruptByte(LogFiles.Path(Folder, 16, LogFiles.LogSuffix), 30);
         disk.SetContent(Checkpoint, [1, 2, 3]);
         Assert.Contains("empty the directory", Assert.Throws<InvalidDataException>(() => Open(disk)).Message);
@@ -96,13 +96,13 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
     [Fact]
     public void A_running_replica_never_returns_a_changed_byte()
     {
-        var disk = Written(voters: 3, hasSnapshot: false);
+        var disk = CreateIntactDisk(voters: 3, hasSnapshot: false);
         using var log = Open(disk);
         var path = LogFiles.Path(Folder, 8, LogFiles.LogSuffix);
         var written = disk.Content(path);
         for (var bit = 0; bit < 8 * written.Length; bit++)
         {
-            disk.SetContent(path, Flipped(written, bit));
+            disk.SetContent(path, FlipBit(written, bit));
             Assert.Throws<MetadataDamagedException>(() =>
             {
                 for (var offset = 8; offset < 16; offset += 2)
@@ -119,7 +119,7 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
     [Fact]
     public void A_damaged_or_missing_snapshot_is_not_served()
     {
-        var disk = Written(voters: 3, hasSnapshot: true);
+        var disk = CreateIntactDisk(voters: 3, hasSnapshot: true);
         using var log = Open(disk);
         log.VerifySnapshot(Snapshot);
         disk.CorruptByte(Path.Combine(Folder, Snapshot.FileName), 70);
@@ -137,9 +137,9 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
         }
     }
 
-    private IEnumerable<(FaultyDisk Disk, string Damage)> Damaged(int voters, bool hasSnapshot)
+    private IEnumerable<(FaultyDisk Disk, string Damage)> EnumerateDamagedDisks(int voters, bool hasSnapshot)
     {
-        var intact = Written(voters, hasSnapshot);
+        var intact = CreateIntactDisk(voters, hasSnapshot);
         var random = new Random(voters);
         var share = TestProfile.IsNightly ? 1 : 40;
         foreach (var path in intact.AllFiles.Order(StringComparer.Ordinal))
@@ -153,7 +153,7 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
             {
                 foreach (var bit in Enumerable.Range(8 * position, 8).Where(_ => random.Next(share) == 0))
                 {
-                    yield return (With(Flipped(bytes, bit)), $"{path}, bit {bit} flipped");
+                    yield return (With(FlipBit(bytes, bit)), $"{path}, bit {bit} flipped");
                 }
 
                 if (random.Next(share) == 0 || position % BatchAt(0).Length == 0)
@@ -175,7 +175,7 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
     }
 
     /// <summary>Three segments of two epochs each, all acknowledged; the snapshot replaces the first.</summary>
-    private FaultyDisk Written(int voters, bool hasSnapshot)
+    private FaultyDisk CreateIntactDisk(int voters, bool hasSnapshot)
     {
         var disk = new FaultyDisk();
         using var log = Open(disk);
@@ -212,7 +212,7 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
 
     private static VoterSet VotersOf(int count) => VoterSet.Of(Enumerable.Range(1, count).Select(MachineFixture.VoterOf));
 
-    private static byte[] Flipped(byte[] bytes, int bit)
+    private static byte[] FlipBit(byte[] bytes, int bit)
     {
         byte[] flipped = [.. bytes];
         flipped[bit / 8] ^= (byte)(1 << (bit % 8));

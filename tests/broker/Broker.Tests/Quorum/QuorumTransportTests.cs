@@ -69,7 +69,7 @@ public sealed class QuorumTransportTests : IAsyncLifetime
         _server.Serve((_, _) => Task.FromResult<IResponseMessage?>(MachineFixture.Voted(1, granted: true)));
         using var hostile = new TcpClient("127.0.0.1", _server.Port);
         await hostile.GetStream().WriteAsync(bytes);
-        Assert.True(await ClosedAsync(hostile), "the connection is still open");
+        Assert.True(await IsClosedAsync(hostile), "the connection is still open");
         Assert.NotNull(await _client.SendAsync(Server, MachineFixture.Vote(2, 1), Wait.Timeout));
     }
 
@@ -107,7 +107,7 @@ public sealed class QuorumTransportTests : IAsyncLifetime
         _server.Serve((_, _) => Task.FromResult<IResponseMessage?>(MachineFixture.Voted(1, granted: true)));
         using var client = new TcpClient("127.0.0.1", _server.Port);
         await client.GetStream().WriteAsync(bytes);
-        Assert.True(await ClosedAsync(client), "the connection is still open");
+        Assert.True(await IsClosedAsync(client), "the connection is still open");
     }
 
     [Fact]
@@ -121,7 +121,7 @@ public sealed class QuorumTransportTests : IAsyncLifetime
         Assert.Null(await _client.SendAsync(peer, MachineFixture.Vote(2, 1), Wait.Timeout));
     }
 
-    private static async Task<bool> ClosedAsync(TcpClient client)
+    private static async Task<bool> IsClosedAsync(TcpClient client)
     {
         using var timeout = new CancellationTokenSource(Wait.Timeout);
         try

@@ -45,28 +45,28 @@ public sealed class SnapshotFetchTests
     public void A_leader_serves_pieces_and_says_what_it_does_not_have()
     {
         var replica = new MachineFixture(settings: new QuorumSettings { FetchMaxBytes = 4 }).LeadAndCommit();
-        replica.Do(machine => machine.Receive(77, Pieces(1, At10, position: 4, maxBytes: 1000), replica.NowMs));
+        replica.Do(machine => machine.Receive(77, CreatePieceRequest(1, At10, position: 4, maxBytes: 1000), replica.NowMs));
         var response = replica.Outputs.OfType<QuorumOutput.RespondWithSnapshot>().Single();
         Assert.Equal((77L, At10, 4L, 4), (response.RequestId, response.Snapshot, response.Position, response.MaxBytes));
         Assert.Equal(ErrorCode.SnapshotNotFound, response.Fill(null, []).Topics[0].Partitions[0].ErrorCode);
         Assert.Equal(ErrorCode.PositionOutOfRange, response.Fill(4, []).Topics[0].Partitions[0].ErrorCode);
         var piece = response.Fill(10, TenBytes[4..8]).Topics[0].Partitions[0];
         Assert.Equal((ErrorCode.None, 10L, 4L, 4), (piece.ErrorCode, piece.Size, piece.Position, piece.UnalignedRecords.Length));
-        Assert.Equal(ErrorCode.FencedLeaderEpoch, replica.Ask<FetchSnapshotResponse>(Pieces(0, At10, 0, 1))!.Topics[0].Partitions[0].ErrorCode);
-        Assert.Equal(ErrorCode.PositionOutOfRange, replica.Ask<FetchSnapshotResponse>(Pieces(1, At10, -1, 1))!.Topics[0].Partitions[0].ErrorCode);
+        Assert.Equal(ErrorCode.FencedLeaderEpoch, replica.Ask<FetchSnapshotResponse>(CreatePieceRequest(0, At10, 0, 1))!.Topics[0].Partitions[0].ErrorCode);
+        Assert.Equal(ErrorCode.PositionOutOfRange, replica.Ask<FetchSnapshotResponse>(CreatePieceRequest(1, At10, -1, 1))!.Topics[0].Partitions[0].ErrorCode);
     }
 
     [Fact]
     public void A_follower_fetches_piece_by_piece_and_goes_on_where_a_response_was_lost()
     {
-        var replica = Offered();
+        var replica = CreateFollowerWithOffer();
         Assert.Contains(new QuorumOutput.BeginSnapshot(At10), replica.Outputs);
-        Assert.Equal(0, AskedPosition(replica, out var first));
+        Assert.Equal(0, TakeRequestedPosition(replica, out var first));
         replica.Respond(first, Piece(0, TenBytes[..6]));
-        Assert.Equal(6, AskedPosition(replica, out var second));
+        Assert.Equal(6, TakeRequestedPosition(replica, out var second));
         replica.Respond(second, null);
         replica.Pass(replica.Settings.RetryBackoffMs);
-        Assert.Equal(6, AskedPosition(replica, out var third));
+        Assert.Equal(6, TakeRequestedPosition(replica, out var third));
         replica.Respond(third, Piece(6, TenBytes[6..]));
         Assert.Equal(TenBytes, replica.Outputs.OfType<QuorumOutput.AppendSnapshotPiece>().SelectMany(append => append.Piece.ToArray()));
         Assert.Contains(new QuorumOutput.FreezeSnapshot(At10), replica.Outputs);
@@ -76,7 +76,7 @@ public sealed class SnapshotFetchTests
     [Fact]
     public void The_log_goes_on_from_the_snapshot_when_it_is_frozen_and_not_before()
     {
-        var replica = Fetched();
+        var replica = CreateFollowerWithAllPieces();
         Assert.Empty(replica.Outputs.OfType<QuorumOutput.ReplaceLog>());
         replica.Do(machine => machine.SnapshotFrozen(At10, VoterSet.Of(VoterOf(1), VoterOf(2)), replica.NowMs));
         Assert.Contains(new QuorumOutput.ReplaceLog(At10), replica.Outputs);
@@ -89,7 +89,7 @@ public sealed class SnapshotFetchTests
     [Fact]
     public void A_longer_log_of_another_epoch_gives_way_to_the_snapshot()
     {
-        var replica = Fetched(Batch(0, 1, 25));
+        var replica = CreateFollowerWithAllPieces(Batch(0, 1, 25));
         replica.Do(machine => machine.SnapshotFrozen(At10, null, replica.NowMs));
         Assert.Contains(new QuorumOutput.ReplaceLog(At10), replica.Outputs);
         Assert.Equal((10L, 10L, 3), (replica.Machine.Log.StartOffset, replica.Machine.Log.EndOffset, replica.Machine.Log.LastEpoch));
@@ -98,7 +98,7 @@ public sealed class SnapshotFetchTests
     [Fact]
     public void A_log_that_meanwhile_got_what_the_snapshot_says_keeps_what_it_acknowledged()
     {
-        var replica = Fetched();
+        var replica = CreateFollowerWithAllPieces();
         // Another leader, whose log reaches back to the beginning, fills the log while the disk is busy with the snapshot.
         replica.Follow(leader: 3, epoch: 5);
         replica.Respond(replica.TakeSends<FetchRequest>()[^1], MachineFixture.Fetched(3, 5, 0, [.. Batch(0, 3, 10), .. Batch(10, 5, 4)]));
@@ -112,7 +112,7 @@ public sealed class SnapshotFetchTests
     [Fact]
     public void A_response_about_the_old_log_does_not_touch_the_new_one()
     {
-        var replica = Fetched(Batch(0, 1, 25));
+        var replica = CreateFollowerWithAllPieces(Batch(0, 1, 25));
         replica.Pass(replica.Settings.FetchMaxWaitMs);
         var old = replica.TakeSends<FetchRequest>()[^1];
         replica.Do(machine => machine.SnapshotFrozen(At10, null, replica.NowMs));
@@ -123,7 +123,7 @@ public sealed class SnapshotFetchTests
     [Fact]
     public void While_the_disk_freezes_the_leader_still_hears_from_its_follower()
     {
-        var replica = Fetched();
+        var replica = CreateFollowerWithAllPieces();
         for (var i = 0; i < 20; i++)
         {
             replica.Pass(replica.Settings.FetchMaxWaitMs);
@@ -141,8 +141,8 @@ public sealed class SnapshotFetchTests
     [InlineData(0, 10, 9)]
     public void A_piece_that_is_none_ends_the_attempt_and_the_next_offer_begins_another(long position, int bytes, long size)
     {
-        var replica = Offered();
-        AskedPosition(replica, out var sent);
+        var replica = CreateFollowerWithOffer();
+        TakeRequestedPosition(replica, out var sent);
         replica.Respond(sent, Piece(position, TenBytes[..bytes], size));
         Assert.Contains(new QuorumOutput.DropSnapshot(At10), replica.Outputs);
         Assert.Empty(replica.Outputs.OfType<QuorumOutput.AppendSnapshotPiece>());
@@ -154,8 +154,8 @@ public sealed class SnapshotFetchTests
     [Fact]
     public void A_snapshot_that_the_leader_deleted_is_given_up_for_its_next_one()
     {
-        var replica = Offered();
-        AskedPosition(replica, out var sent);
+        var replica = CreateFollowerWithOffer();
+        TakeRequestedPosition(replica, out var sent);
         var gone = Piece(0, []);
         gone.Topics[0].Partitions[0].ErrorCode = ErrorCode.SnapshotNotFound;
         replica.Respond(sent, gone);
@@ -168,11 +168,11 @@ public sealed class SnapshotFetchTests
     [Fact]
     public void A_damaged_snapshot_is_fetched_again()
     {
-        var replica = Fetched();
+        var replica = CreateFollowerWithAllPieces();
         replica.Do(machine => machine.SnapshotRejected(replica.NowMs));
         replica.Pass(replica.Settings.FetchTimeoutMs / 2);
         replica.Respond(replica.TakeSends<FetchRequest>()[^1], Offer(At10));
-        Assert.Equal(0, AskedPosition(replica, out _));
+        Assert.Equal(0, TakeRequestedPosition(replica, out _));
         Assert.Equal(0, replica.Machine.HighWatermark);
     }
 
@@ -193,7 +193,7 @@ public sealed class SnapshotFetchTests
         Assert.Equal((3, 1), (log.LastEpoch, log.Voters.Count));
     }
 
-    private static MachineFixture Offered(params byte[][] log)
+    private static MachineFixture CreateFollowerWithOffer(params byte[][] log)
     {
         var replica = new MachineFixture(stored: new ElectionState(3, null, null), log: log).Follow(leader: 2, epoch: 4);
         replica.Respond(replica.TakeSends<FetchRequest>()[^1], Offer(At10));
@@ -201,15 +201,15 @@ public sealed class SnapshotFetchTests
     }
 
     /// <summary>All pieces are there, and the disk is busy with them.</summary>
-    private static MachineFixture Fetched(params byte[][] log)
+    private static MachineFixture CreateFollowerWithAllPieces(params byte[][] log)
     {
-        var replica = Offered(log);
-        AskedPosition(replica, out var sent);
+        var replica = CreateFollowerWithOffer(log);
+        TakeRequestedPosition(replica, out var sent);
         replica.Respond(sent, Piece(0, TenBytes));
         return replica;
     }
 
-    private static long AskedPosition(MachineFixture replica, out QuorumOutput.Send sent)
+    private static long TakeRequestedPosition(MachineFixture replica, out QuorumOutput.Send sent)
     {
         sent = Assert.Single(replica.TakeSends<FetchSnapshotRequest>());
         return ((FetchSnapshotRequest)sent.Request).Topics[0].Partitions[0].Position;
@@ -222,7 +222,7 @@ public sealed class SnapshotFetchTests
         return response;
     }
 
-    private static FetchSnapshotRequest Pieces(int epoch, SnapshotId snapshot, long position, int maxBytes) => new()
+    private static FetchSnapshotRequest CreatePieceRequest(int epoch, SnapshotId snapshot, long position, int maxBytes) => new()
     {
         ClusterId = ClusterId,
         ReplicaId = 2,

@@ -14,7 +14,7 @@ public sealed class VoterChangeTests
         var end = replica.Machine.Log.EndOffset;
         Assert.Null(replica.Ask<AddRaftVoterResponse>(Add(4)));
         var request = replica.LastRequestId;
-        Reach(replica, 4);
+        RespondToApiVersions(replica, 4);
         replica.Ask<FetchResponse>(Fetch(4, 1, 0, 0));
         Assert.Equal(3, replica.Machine.Log.Voters.Count);
         replica.Ask<FetchResponse>(Fetch(4, 1, end, 1, maxWaitMs: 0));
@@ -34,7 +34,7 @@ public sealed class VoterChangeTests
     {
         var replica = new MachineFixture().LeadAndCommit();
         replica.Ask<AddRaftVoterResponse>(Add(4, timeoutMs: 100));
-        Reach(replica, 4);
+        RespondToApiVersions(replica, 4);
         replica.Pass(100);
         Assert.Equal(ErrorCode.RequestTimedOut, replica.ResponseTo<AddRaftVoterResponse>(replica.LastRequestId)!.ErrorCode);
         Assert.Equal(3, replica.Machine.Log.Voters.Count);
@@ -53,7 +53,7 @@ public sealed class VoterChangeTests
 
         // And the next one may come, with the right address.
         replica.Ask<AddRaftVoterResponse>(Add(4));
-        Reach(replica, 4);
+        RespondToApiVersions(replica, 4);
         Assert.Equal(4, replica.Machine.Log.Voters.Count);
     }
 
@@ -81,9 +81,9 @@ public sealed class VoterChangeTests
         var late = Assert.Single(replica.TakeSends<ApiVersionsRequest>());
         replica.Pass(100);
         replica.Ask<AddRaftVoterResponse>(Add(5));
-        replica.Respond(late, What());
+        replica.Respond(late, CreateApiVersionsResponse());
         Assert.Equal(3, replica.Machine.Log.Voters.Count);
-        Reach(replica, 5);
+        RespondToApiVersions(replica, 5);
         Assert.Equal([1, 2, 3, 5], replica.Machine.Log.Voters.All.Select(voter => voter.Key.Id));
     }
 
@@ -95,7 +95,7 @@ public sealed class VoterChangeTests
         var request = Add(4);
         request.Listeners.Insert(0, new() { Name = "OTHER", Host = "elsewhere", Port = 1 });
         replica.Ask<AddRaftVoterResponse>(request);
-        Reach(replica, 4);
+        RespondToApiVersions(replica, 4);
         var voter = replica.Machine.Log.Voters.Find(4)!;
         Assert.Equal((VoterOf(4).Peer, 2), (voter.Peer, voter.Endpoints.Length));
     }
@@ -265,14 +265,14 @@ public sealed class VoterChangeTests
         Assert.Equal(ErrorCode.NotLeaderOrFollower, new MachineFixture().Follow().Ask<RemoveRaftVoterResponse>(Remove(3))!.ErrorCode);
 
     /// <summary>The leader asks the newcomer what it serves, and gets the response.</summary>
-    private static void Reach(MachineFixture replica, int id)
+    private static void RespondToApiVersions(MachineFixture replica, int id)
     {
         var asked = Assert.Single(replica.TakeSends<ApiVersionsRequest>());
         Assert.Equal(VoterOf(id).Peer, asked.To);
-        replica.Respond(asked, What());
+        replica.Respond(asked, CreateApiVersionsResponse());
     }
 
-    private static ApiVersionsResponse What() => new MachineFixture().Ask<ApiVersionsResponse>(new ApiVersionsRequest())!;
+    private static ApiVersionsResponse CreateApiVersionsResponse() => new MachineFixture().Ask<ApiVersionsResponse>(new ApiVersionsRequest())!;
 
     private static AddRaftVoterRequest Add(int id, int timeoutMs = 5000) => new()
     {

@@ -23,7 +23,7 @@ public sealed class BlockingDiskTests
         await using var cluster = TestCluster.Start(Partitions);
         foreach (var id in TestCluster.Ids)
         {
-            cluster.DiskOf(id).Fault = Note;
+            cluster.DiskOf(id).Fault = RecordBlockingOperation;
         }
 
         cluster.Controller.CreateTopic("payments", Partitions, TestCluster.Ids);
@@ -109,7 +109,7 @@ public sealed class BlockingDiskTests
         cluster.DiskOf(id).AllFiles.Select(Path.GetDirectoryName).Where(folder => folder!.Contains("brief")).Distinct();
 
     /// <remarks>Who appends the first batch of an epoch notes where it starts, which waits for no disk.</remarks>
-    private void Note(DiskOperation operation, string path)
+    private void RecordBlockingOperation(DiskOperation operation, string path)
     {
         if (operation is DiskOperation.Sync or DiskOperation.Move or DiskOperation.Delete && !path.Contains("leader-epoch-checkpoint")
             && Thread.CurrentThread.IsThreadPoolThread)

@@ -21,28 +21,28 @@ public sealed class ControllerContactTests
     [Fact]
     public void Contact_is_lost_when_nothing_is_heard_for_a_second_and_there_again_with_the_first_word()
     {
-        Tell(true, times: 12);
+        ObserveContact(true, times: 12);
         Assert.Equal((false, true), (_contact.IsLost, _contact.IsRecent));
-        Tell(false, times: 9);
+        ObserveContact(false, times: 9);
         Assert.False(_contact.IsLost);
-        Tell(false, times: 3);
+        ObserveContact(false, times: 3);
         Assert.True(_contact.IsLost);
-        Tell(true, times: 1);
+        ObserveContact(true, times: 1);
         Assert.False(_contact.IsLost);
     }
 
     [Fact]
     public void Metadata_is_current_for_a_second_after_it_was_complete_however_good_the_contact_is()
     {
-        Tell(true, times: 12);
+        ObserveContact(true, times: 12);
         Assert.False(_contact.IsCurrent(appliedEnd: 5));
         _contact.ObserveCommitted(endOffset: 5, _clock.GetTimestamp());
-        Tell(true, times: 5);
+        ObserveContact(true, times: 5);
         _contact.ObserveCommitted(endOffset: 6, _clock.GetTimestamp());
         Assert.Equal([false, true, true], CurrentFrom4To6());
-        Tell(true, times: 6);
+        ObserveContact(true, times: 6);
         Assert.Equal([false, false, true], CurrentFrom4To6());
-        Tell(true, times: 5);
+        ObserveContact(true, times: 5);
         Assert.Equal([false, false, false], CurrentFrom4To6());
 
         List<bool> CurrentFrom4To6() => [_contact.IsCurrent(4), _contact.IsCurrent(5), _contact.IsCurrent(6)];
@@ -51,29 +51,29 @@ public sealed class ControllerContactTests
     [Fact]
     public void Contact_is_recent_from_the_first_word_on_and_not_for_a_second_after_a_word_was_missing()
     {
-        Tell(true, times: 2);
+        ObserveContact(true, times: 2);
         Assert.True(_contact.IsRecent);
-        Tell(false, times: 1);
+        ObserveContact(false, times: 1);
         Assert.False(_contact.IsRecent);
-        Tell(true, times: 10);
+        ObserveContact(true, times: 10);
         Assert.False(_contact.IsRecent);
-        Tell(true, times: 2);
+        ObserveContact(true, times: 2);
         Assert.True(_contact.IsRecent);
     }
 
     [Fact]
     public void A_process_that_stood_still_is_not_believed_for_a_second()
     {
-        Tell(true, times: 12);
+        ObserveContact(true, times: 12);
         _clock.Advance(TimeSpan.FromSeconds(5));
         Assert.Equal((false, false), (_contact.IsLost, _contact.IsRecent));
-        Tell(true, times: 10);
+        ObserveContact(true, times: 10);
         Assert.False(_contact.IsRecent);
-        Tell(true, times: 2);
+        ObserveContact(true, times: 2);
         Assert.True(_contact.IsRecent);
     }
 
-    private void Tell(bool hasLeaderContact, int times)
+    private void ObserveContact(bool hasLeaderContact, int times)
     {
         for (var i = 0; i < times; i++)
         {

@@ -25,7 +25,7 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
     public async Task A_coordinator_says_nothing_before_all_that_it_knows_is_committed()
     {
         await using var cluster = await TestCluster.WithUncommittedAsync();
-        Run(cluster.Nodes[1]);
+        StartCoordinator(cluster.Nodes[1]);
         // More than enough for it to have read two records.
         for (var round = 0; round < 200; round++)
         {
@@ -44,7 +44,7 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
     {
         await using var cluster = await TestCluster.WithUncommittedAsync();
         var replayedBefore = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
-        Run(cluster.Nodes[1]).Tell(new CoordinatorActor.Apply((_, _, _) => replayedBefore.TrySetResult(Volatile.Read(ref _replayed))));
+        StartCoordinator(cluster.Nodes[1]).Tell(new CoordinatorActor.Apply((_, _, _) => replayedBefore.TrySetResult(Volatile.Read(ref _replayed))));
         Assert.Equal(ErrorCode.CoordinatorLoadInProgress, (await RequestAsync()).Error);
         cluster.Network.HealAll();
         Assert.Equal(2, await replayedBefore.Task.InTime());
@@ -56,7 +56,7 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
         await using var cluster = await TestCluster.WithUncommittedAsync();
         var node = cluster.Nodes[1];
         var committed = node.Find(Orders)!.WhenCommittedAsync(2, leaderEpoch: 1);
-        Run(node);
+        StartCoordinator(node);
         cluster.Controller.Elect(Orders, 2);
         Assert.False(await committed.InTime());
         Assert.Equal((ErrorCode.CoordinatorLoadInProgress, 0), ((await RequestAsync()).Error, _replayed));
@@ -67,7 +67,7 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
     {
         var clock = new FakeTimeProvider();
         await using var cluster = await TestCluster.WithUncommittedAsync(clock);
-        Run(cluster.Nodes[1]);
+        StartCoordinator(cluster.Nodes[1]);
         Assert.Equal(ErrorCode.CoordinatorLoadInProgress, (await RequestAsync()).Error);
         cluster.Nodes[1].LoseQuorumContact(clock);
         Assert.Equal(ErrorCode.NotCoordinator, (await RequestAsync()).Error);
@@ -79,10 +79,10 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
         var clock = new FakeTimeProvider();
         await using var cluster = TestCluster.Start(clockOfFirst: clock);
         cluster.Controller.CreateTopic(TopicNames.ConsumerOffsets, 1, TestCluster.Ids);
-        Assert.Equal((ErrorCode.None, 1), await FindAsync(cluster.Nodes[1]));
+        Assert.Equal((ErrorCode.None, 1), await FindCoordinatorAsync(cluster.Nodes[1]));
         cluster.Nodes[1].LoseQuorumContact(clock);
-        Assert.Equal((ErrorCode.CoordinatorNotAvailable, -1), await FindAsync(cluster.Nodes[1]));
-        Assert.Equal((ErrorCode.None, 1), await FindAsync(cluster.Nodes[2]));
+        Assert.Equal((ErrorCode.CoordinatorNotAvailable, -1), await FindCoordinatorAsync(cluster.Nodes[1]));
+        Assert.Equal((ErrorCode.None, 1), await FindCoordinatorAsync(cluster.Nodes[2]));
     }
 
     [Fact]
@@ -93,7 +93,7 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
         await cluster.SyncedAsync(Orders);
         // It has subscribed to dead letters when it responds.
         await _system.ActorOf(DeadLetterResponses.Props()).Ask<ActorIdentity>(new Identify(null), Wait.Timeout);
-        var actor = Run(cluster.Nodes[1], leaderEpoch: 0);
+        var actor = StartCoordinator(cluster.Nodes[1], leaderEpoch: 0);
         await WhenLoadedAsync();
         _handled.Reset();
         var first = RequestAsync();
@@ -111,7 +111,7 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
-        Run(cluster.Nodes[1], leaderEpoch: 0);
+        StartCoordinator(cluster.Nodes[1], leaderEpoch: 0);
         await WhenLoadedAsync();
         var parked = _directory.RequestAsync(Orders, new JoinGroupRequest(), 9, "client", "host");
         var fatal = _directory.RequestAsync(Orders, new LeaveGroupRequest(), 5, "client", "host");
@@ -124,11 +124,11 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _system.Terminate();
 
-    private IActorRef Run(TestNode node, int leaderEpoch = 1) => _system.ActorOf(CoordinatorActor.Props(
+    private IActorRef StartCoordinator(TestNode node, int leaderEpoch = 1) => _system.ActorOf(CoordinatorActor.Props(
         new CoordinatorActor.Kind(TestCluster.Topic, () => new Echo(this), CompressionCodec.None, node.Host.Contact, TimeProvider.System),
         node.Find(Orders)!, leaderEpoch, _directory));
 
-    private async Task<(ErrorCode Error, int Coordinator)> FindAsync(TestNode node)
+    private async Task<(ErrorCode Error, int Coordinator)> FindCoordinatorAsync(TestNode node)
     {
         var handler = new FindCoordinatorHandler(
             node.Context, new GroupRouting(node.Context, _directory), new TransactionRouting(node.Context, _directory),

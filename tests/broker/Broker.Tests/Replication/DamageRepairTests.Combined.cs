@@ -33,7 +33,7 @@ public sealed partial class DamageRepairTests
         await StopAsync(cluster, victim: 3, Moment.AllStopped);
         var disk = cluster.DiskOf(3);
         ForgetCleanShutdown(disk);
-        disk.DeleteFile(FilesOf(cluster, 3).Last(path => path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)));
+        disk.DeleteFile(ListDamageableFiles(cluster, 3).Last(path => path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)));
         if (losesFolder)
         {
             disk.DeleteFolder(folder);
@@ -115,7 +115,7 @@ public sealed partial class DamageRepairTests
             await cluster.SyncedAsync(Orders);
         }
 
-        var aborted = AbortedOf(cluster.Nodes[3].Find(Orders)!);
+        var aborted = GetAbortedTransactions(cluster.Nodes[3].Find(Orders)!);
         var next = log.NextSegmentBase(0)!.Value;
         await StopAsync(cluster, victim: 3, Moment.AllStopped);
         var disk = cluster.DiskOf(3);
@@ -143,7 +143,7 @@ public sealed partial class DamageRepairTests
         cluster.StartNode(1);
         cluster.StartNode(2);
         await cluster.WhenAsync("the log is repaired", () => !node.Find(Orders)!.Log.NeedsRepair);
-        Assert.Equal(aborted, AbortedOf(node.Find(Orders)!));
+        Assert.Equal(aborted, GetAbortedTransactions(node.Find(Orders)!));
     }
 
     [Theory]
@@ -164,7 +164,7 @@ public sealed partial class DamageRepairTests
         }
 
         var replica = cluster.Nodes[1].Find(Single)!;
-        var aborted = AbortedOf(replica);
+        var aborted = GetAbortedTransactions(replica);
         await cluster.StopAsync(1);
         var position = batches[0].Length + batches[1].Length;
         cluster.DiskOf(1).CorruptByte(LogFiles.Path(replica.Log.Folder, 0, LogFiles.LogSuffix), position + batches[2].Length - 2);
@@ -175,7 +175,7 @@ public sealed partial class DamageRepairTests
         Assert.Equal(ErrorCode.None, RecordBatchHeader.TryRead(written, out var header));
         Assert.True(EndTransactionMarker.TryRead(written.AsSpan(0, header.SizeInBytes), out var marker));
         Assert.Equal((2L, 7L, commits ? ControlRecordType.Commit : ControlRecordType.Abort), (header.BaseOffset, header.ProducerId, marker.Type));
-        Assert.Equal(aborted, AbortedOf(node.Find(Single)!));
+        Assert.Equal(aborted, GetAbortedTransactions(node.Find(Single)!));
     }
 
     [Fact]
@@ -187,7 +187,7 @@ public sealed partial class DamageRepairTests
         foreach (var id in TestCluster.Ids)
         {
             ForgetCleanShutdown(cluster.DiskOf(id));
-            cluster.DiskOf(id).DeleteFile(LastSegmentOf(cluster, id, Orders));
+            cluster.DiskOf(id).DeleteFile(GetLastSegmentPath(cluster, id, Orders));
             cluster.StartNode(id);
         }
 
@@ -211,7 +211,7 @@ public sealed partial class DamageRepairTests
         var bytes = await FillAsync(cluster, Orders);
         await StopAsync(cluster, victim: 3, Moment.AllStopped);
         var disk = cluster.DiskOf(victim);
-        var file = LastSegmentOf(cluster, victim, Orders);
+        var file = GetLastSegmentPath(cluster, victim, Orders);
         var folder = Path.GetDirectoryName(file)!;
         var content = disk.Content(file);
         if (circumstances.Contains("crash", StringComparison.Ordinal))
@@ -234,7 +234,7 @@ public sealed partial class DamageRepairTests
 
         Array.ForEach(TestCluster.Ids, id => cluster.StartNode(id));
         Assert.Equal(30, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
-        await RepairedAsync(cluster, Orders, () => cluster.Describe(Orders));
+        await WaitForRepairAsync(cluster, Orders, () => cluster.Describe(Orders));
         Assert.All(cluster.Nodes.Values, node => Assert.Equal(bytes, TestCluster.Bytes(node.Find(Orders)!)[..bytes.Length]));
     }
 
@@ -252,7 +252,7 @@ public sealed partial class DamageRepairTests
         await using var cluster = Start(Scrubbing);
         var bytes = await FillAsync(cluster, Orders);
         await StopAsync(cluster, victim: 3, Moment.AllStopped);
-        var file = LastSegmentOf(cluster, raised, Orders);
+        var file = GetLastSegmentPath(cluster, raised, Orders);
         var content = cluster.DiskOf(raised).Content(file);
         RecordBatchHeader.SetLeaderEpoch(content.AsSpan(content.Length - BatchBytes), 1 << 16);
         if (circumstances == "follows damage")
@@ -271,7 +271,7 @@ public sealed partial class DamageRepairTests
 
         TestCluster.Ids.Except(cluster.Nodes.Keys).ToList().ForEach(id => cluster.StartNode(id));
         Assert.Equal(30, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
-        await RepairedAsync(cluster, Orders, () => cluster.Describe(Orders));
+        await WaitForRepairAsync(cluster, Orders, () => cluster.Describe(Orders));
         foreach (var read in cluster.Nodes.Values.Select(node => TestCluster.Bytes(node.Find(Orders)!)[..bytes.Length]))
         {
             RecordBatchHeader.SetLeaderEpoch(read.AsSpan(read.Length - BatchBytes), 0);
@@ -307,7 +307,7 @@ public sealed partial class DamageRepairTests
         var bytes = await FillAsync(cluster, Single);
         await cluster.StopAsync(1);
         var disk = cluster.DiskOf(1);
-        var file = LastSegmentOf(cluster, 1, Single);
+        var file = GetLastSegmentPath(cluster, 1, Single);
         disk.CorruptByte(file, disk.Content(file).Length - BatchBytes - 10);
         ForgetCleanShutdown(disk);
         disk.DeleteFile(Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.HighWatermarks));
@@ -324,6 +324,6 @@ public sealed partial class DamageRepairTests
         disk.DeleteFile(Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.RecoveryPoints));
     }
 
-    private static string LastSegmentOf(TestCluster cluster, int broker, TopicPartition partition) => cluster.DiskOf(broker)
+    private static string GetLastSegmentPath(TestCluster cluster, int broker, TopicPartition partition) => cluster.DiskOf(broker)
         .Files(Path.Combine(TestNode.PathOf(1), partition.ToString())).Where(path => Path.GetExtension(path) == LogFiles.LogSuffix).Order().Last();
 }

@@ -43,12 +43,12 @@ public sealed partial class DamageRepairTests
             await cluster.SyncedAsync(Orders);
             var log = cluster.LeaderOf(Orders)!.Find(Orders)!;
             var bytes = TestCluster.Bytes(log);
-            var aborted = AbortedOf(log);
+            var aborted = GetAbortedTransactions(log);
             var victim = TestCluster.Ids[random.Next(3)];
             var moment = (Moment)random.Next(5);
             done.Add($"broker {victim}, {moment}");
             await StopAsync(cluster, victim, moment);
-            done.AddRange(Damage(cluster, victim, moment, random));
+            done.AddRange(DamageRandomFiles(cluster, victim, moment, random));
             foreach (var id in TestCluster.Ids.Except(cluster.Nodes.Keys).ToList())
             {
                 cluster.StartNode(id);
@@ -57,10 +57,10 @@ public sealed partial class DamageRepairTests
             string Describe() => $"{string.Join("; ", done)}. {cluster.Describe(Orders)}";
             var consumed = await ConsumeAsync(cluster, Orders, victim, log.Log.LogEndOffset, aborted, Describe);
             Assert.True(bytes.SequenceEqual(consumed), Describe());
-            await RepairedAsync(cluster, Orders, Describe);
+            await WaitForRepairAsync(cluster, Orders, Describe);
             foreach (var replica in cluster.Nodes.Values.Select(node => node.Find(Orders)!))
             {
-                Assert.True(bytes.SequenceEqual(TestCluster.Bytes(replica)) && aborted.SequenceEqual(AbortedOf(replica)), Describe());
+                Assert.True(bytes.SequenceEqual(TestCluster.Bytes(replica)) && aborted.SequenceEqual(GetAbortedTransactions(replica)), Describe());
                 Assert.True(log.Log.FirstUnstableOffset == replica.Log.FirstUnstableOffset, Describe());
             }
 
@@ -101,13 +101,13 @@ public sealed partial class DamageRepairTests
             await cluster.SyncedAsync(Orders);
             var victim = TestCluster.Ids[random.Next(3)];
             await cluster.StopAsync(victim);
-            var segments = FilesOf(cluster, victim).Where(path => path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)).ToList();
+            var segments = ListDamageableFiles(cluster, victim).Where(path => path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)).ToList();
             var path = segments[random.Next(segments.Count)];
             // Only cuts: a changed base offset that fits into a gap of compaction cannot be noticed.
             var content = cluster.DiskOf(victim).Content(path);
             cluster.DiskOf(victim).SetContent(path, content[..random.Next(content.Length)]);
             cluster.StartNode(victim);
-            await RepairedAsync(cluster, Orders, () => $"{path}. {cluster.Describe(Orders)}");
+            await WaitForRepairAsync(cluster, Orders, () => $"{path}. {cluster.Describe(Orders)}");
             Assert.All(cluster.Nodes.Values, node => Assert.Equal(state, CompactedReplicaTests.StateOf(node.Find(Orders)!.Log)));
         }
     }
@@ -125,7 +125,7 @@ public sealed partial class DamageRepairTests
                 repairMayEnd.Wait(Wait.Timeout);
             }
         };
-        Corrupt(cluster, 1, Orders, batch: 1);
+        CorruptBatch(cluster, 1, Orders, batch: 1);
         Assert.Equal(bytes, await ConsumeAsync(cluster, Orders, preferred: null, 30, [], () => cluster.Describe(Orders)));
         await cluster.WhenAsync("broker 1 is out of sync", () => cluster.Controller.Find(Orders) is { Leader: 2, Isr: [2, 3] });
         repairMayEnd.Set();
@@ -138,8 +138,8 @@ public sealed partial class DamageRepairTests
     {
         await using var cluster = Start(Scrubbing);
         var bytes = await FillAsync(cluster, Orders);
-        Array.ForEach(TestCluster.Ids, id => Corrupt(cluster, id, Orders, batch: id));
-        await RepairedAsync(cluster, Orders, () => cluster.Describe(Orders));
+        Array.ForEach(TestCluster.Ids, id => CorruptBatch(cluster, id, Orders, batch: id));
+        await WaitForRepairAsync(cluster, Orders, () => cluster.Describe(Orders));
         Assert.All(cluster.Nodes.Values, node => Assert.Equal(bytes, TestCluster.Bytes(node.Find(Orders)!)));
     }
 
@@ -150,7 +150,7 @@ public sealed partial class DamageRepairTests
         await using var cluster = Start(NoScrubbing);
         var bytes = await FillAsync(cluster, Orders);
         await StopAsync(cluster, victim: 3, Moment.AllStopped);
-        cluster.DiskOf(3).DeleteFile(FilesOf(cluster, 3).Last(path => path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)));
+        cluster.DiskOf(3).DeleteFile(ListDamageableFiles(cluster, 3).Last(path => path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)));
         var last = cluster.StartNode(3);
         await cluster.WhenAsync("broker 3 reports its loss", () => last.Host.Repairs.Damage.Any(damage => damage.Range.To == 30));
         Assert.NotEqual(ErrorCode.None, (await last.AppendAsync(Orders, Batches.Plain(), acks: 1)).Error);
@@ -169,7 +169,7 @@ public sealed partial class DamageRepairTests
         cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
         var bytes = await FillAsync(cluster, Single);
         await cluster.StopAsync(1);
-        var file = Corrupt(cluster, 1, Single, batch: 2);
+        var file = CorruptBatch(cluster, 1, Single, batch: 2);
         var damaged = cluster.DiskOf(1).Content(file);
         if (losesIndexes)
         {
@@ -276,7 +276,7 @@ public sealed partial class DamageRepairTests
         return TestCluster.Bytes(cluster.LeaderOf(partition)!.Find(partition)!);
     }
 
-    private static string Corrupt(TestCluster cluster, int broker, TopicPartition partition, int batch)
+    private static string CorruptBatch(TestCluster cluster, int broker, TopicPartition partition, int batch)
     {
         var file = LogFiles.Path(Path.Combine(TestNode.PathOf(1), partition.ToString()), 0, LogFiles.LogSuffix);
         cluster.DiskOf(broker).CorruptByte(file, (batch * BatchBytes) + 100);
@@ -304,13 +304,13 @@ public sealed partial class DamageRepairTests
     }
 
     /// <summary>The files of the partition, and those of the log directory except its identity.</summary>
-    private static List<string> FilesOf(TestCluster cluster, int broker) =>
+    private static List<string> ListDamageableFiles(TestCluster cluster, int broker) =>
     [
         .. cluster.DiskOf(broker).AllFiles.Where(path => Path.GetFileName(path) != MetaProperties.FileName
             && Path.GetExtension(path) is not (LogFiles.TemporarySuffix or LogFiles.DeletedSuffix or LogFiles.DamagedSuffix)),
     ];
 
-    private static List<string> Damage(TestCluster cluster, int broker, Moment moment, Random random)
+    private static List<string> DamageRandomFiles(TestCluster cluster, int broker, Moment moment, Random random)
     {
         var disk = cluster.DiskOf(broker);
         if (moment != Moment.Running && random.Next(20) == 0)
@@ -320,7 +320,7 @@ public sealed partial class DamageRepairTests
         }
 
         // One or two kinds of file, each as likely as any other, and records more likely. A running broker replaces its checkpoints all the time.
-        var kinds = FilesOf(cluster, broker).Where(path => moment != Moment.Running || path.Contains(Orders.ToString(), StringComparison.Ordinal))
+        var kinds = ListDamageableFiles(cluster, broker).Where(path => moment != Moment.Running || path.Contains(Orders.ToString(), StringComparison.Ordinal))
             .GroupBy(path => Path.HasExtension(path) ? Path.GetExtension(path) : path).ToList();
         var records = kinds.Single(kind => kind.Key == LogFiles.LogSuffix);
         var chosen = Enumerable.Range(0, random.Next(1, 3)).Select(_ => PickFile()).Distinct().ToList();
@@ -340,7 +340,7 @@ public sealed partial class DamageRepairTests
         }
     }
 
-    private static List<AbortedTransaction> AbortedOf(Replica replica) => [.. replica.Log.AbortedTransactions(0, replica.Log.LogEndOffset)];
+    private static List<AbortedTransaction> GetAbortedTransactions(Replica replica) => [.. replica.Log.AbortedTransactions(0, replica.Log.LogEndOffset)];
 
     /// <summary>Reads from the start as a consumer that checks nothing and retries every error, once the preferred broker has led.</summary>
     private static async Task<byte[]> ConsumeAsync(
@@ -413,7 +413,7 @@ public sealed partial class DamageRepairTests
     }
 
     /// <summary>Waits until every broker has checked its whole log without finding anything, and all are in sync.</summary>
-    private static async Task RepairedAsync(TestCluster cluster, TopicPartition partition, Func<string> describe)
+    private static async Task WaitForRepairAsync(TestCluster cluster, TopicPartition partition, Func<string> describe)
     {
         await Task.WhenAll(cluster.Nodes.Values.Select(WhenCleanAsync));
         await cluster.SyncedAsync(partition);
@@ -462,11 +462,11 @@ public sealed partial class DamageRepairTests
                             && role.Epoch == cluster.Controller.Find(Orders).LeaderEpoch);
                 }
 
-                await cluster.AppendAsync(Orders, Next());
+                await cluster.AppendAsync(Orders, CreateNextBatch());
             }
         }
 
-        private byte[] Next()
+        private byte[] CreateNextBatch()
         {
             var producer = random.Next(6);
             _timestamp += random.Next(1000);

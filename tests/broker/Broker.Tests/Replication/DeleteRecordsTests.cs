@@ -14,7 +14,7 @@ public sealed class DeleteRecordsTests
     [Fact]
     public async Task They_are_gone_from_every_replica_before_it_is_said()
     {
-        await using var cluster = await WithThreeRecordsAsync();
+        await using var cluster = await StartWithThreeRecordsAsync();
         Assert.Equal((ErrorCode.None, 2), await DeleteAsync(cluster, below: 2));
         Assert.All(cluster.Nodes.Values, node => Assert.Equal(2, node.Find(Orders)!.Log.LogStartOffset));
 
@@ -25,7 +25,7 @@ public sealed class DeleteRecordsTests
     [Fact]
     public async Task While_a_running_broker_may_still_have_them_the_request_times_out_and_says_what_is_left()
     {
-        await using var cluster = await WithThreeRecordsAsync();
+        await using var cluster = await StartWithThreeRecordsAsync();
         cluster.Network.Isolate(3, [1, 2]);
         Assert.Equal((ErrorCode.RequestTimedOut, 0), await DeleteAsync(cluster, below: 2, timeoutMs: 100));
 
@@ -37,7 +37,7 @@ public sealed class DeleteRecordsTests
     [Fact]
     public async Task A_broker_that_is_away_is_not_waited_for()
     {
-        await using var cluster = await WithThreeRecordsAsync();
+        await using var cluster = await StartWithThreeRecordsAsync();
         cluster.Network.Isolate(3, [1, 2]);
         var deleted = DeleteAsync(cluster, below: 2);
         cluster.Controller.Fence(3);
@@ -47,7 +47,7 @@ public sealed class DeleteRecordsTests
     [Fact]
     public async Task Nor_is_a_replica_whose_log_directory_has_failed()
     {
-        await using var cluster = await WithThreeRecordsAsync(directories: 2);
+        await using var cluster = await StartWithThreeRecordsAsync(directories: 2);
         cluster.DiskOf(3).FailIn(Path.GetDirectoryName(cluster.Nodes[3].Find(Orders)!.Log.Folder)!);
         Assert.Equal((ErrorCode.None, 2), await DeleteAsync(cluster, below: 2));
     }
@@ -55,7 +55,7 @@ public sealed class DeleteRecordsTests
     [Fact]
     public async Task A_follower_that_is_killed_right_afterwards_starts_without_them()
     {
-        await using var cluster = await WithThreeRecordsAsync();
+        await using var cluster = await StartWithThreeRecordsAsync();
         Assert.Equal((ErrorCode.None, 2), await DeleteAsync(cluster, below: 2));
         await cluster.CrashAsync(2, losesPower: true);
         // What it has then, it has from its own disk.
@@ -68,7 +68,7 @@ public sealed class DeleteRecordsTests
     [Fact]
     public async Task A_leader_that_has_no_file_descriptor_for_a_moment_goes_on()
     {
-        await using var cluster = await WithThreeRecordsAsync();
+        await using var cluster = await StartWithThreeRecordsAsync();
         var replica = cluster.Nodes[1].Find(Orders)!;
         cluster.DiskOf(1).Fault = (operation, path) =>
         {
@@ -114,7 +114,7 @@ public sealed class DeleteRecordsTests
         Assert.Equal((ErrorCode.None, 1), await MoveStartAsync());
     }
 
-    private static async Task<TestCluster> WithThreeRecordsAsync(int directories = 1)
+    private static async Task<TestCluster> StartWithThreeRecordsAsync(int directories = 1)
     {
         var cluster = TestCluster.Start(directories: directories);
         for (var i = 0; i < 3; i++)

@@ -19,14 +19,14 @@ public sealed class DirectoryCordonTests
         await cluster.SyncedAsync(Orders);
         var node = cluster.Nodes[1];
         cluster.Controller.ConfigureBroker(1, Setting, First);
-        await MakeAsync(cluster, "later", 6);
-        Assert.All(PathsOf(node, "later", 6), path => Assert.Equal(Second, path));
+        await CreateTopicAsync(cluster, "later", 6);
+        Assert.All(GetLogDirectoryPaths(node, "later", 6), path => Assert.Equal(Second, path));
         // What lies there already goes on.
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
         cluster.Controller.ConfigureBroker(1, Setting, "");
-        await MakeAsync(cluster, "last", 2);
-        Assert.All(PathsOf(node, "last", 2), path => Assert.Equal(First, path));
+        await CreateTopicAsync(cluster, "last", 2);
+        Assert.All(GetLogDirectoryPaths(node, "last", 2), path => Assert.Equal(First, path));
         Assert.Empty(node.Host.CordonedIds(node.Metadata.Current));
     }
 
@@ -36,8 +36,8 @@ public sealed class DirectoryCordonTests
         await using var cluster = TestCluster.Start(directories: 2);
         await cluster.SyncedAsync(Orders);
         cluster.Controller.ConfigureBroker(1, Setting, "*");
-        await MakeAsync(cluster, "later", 4);
-        Assert.Equal(2, PathsOf(cluster.Nodes[1], "later", 4).Distinct().Count());
+        await CreateTopicAsync(cluster, "later", 4);
+        Assert.Equal(2, GetLogDirectoryPaths(cluster.Nodes[1], "later", 4).Distinct().Count());
         Assert.Equal(cluster.Nodes[1].Host.LogDirectories.OnlineIds, cluster.Nodes[1].Host.CordonedIds(cluster.Controller.Image));
     }
 
@@ -48,8 +48,8 @@ public sealed class DirectoryCordonTests
         await cluster.SyncedAsync(Orders);
         cluster.Controller.ConfigureBroker(1, Setting, First);
         cluster.Nodes[1].Host.LogDirectories.DiskFailed(Second, new IOException("Input/output error."));
-        await MakeAsync(cluster, "later", 1);
-        Assert.Equal([First], PathsOf(cluster.Nodes[1], "later", 1));
+        await CreateTopicAsync(cluster, "later", 1);
+        Assert.Equal([First], GetLogDirectoryPaths(cluster.Nodes[1], "later", 1));
     }
 
     [Fact]
@@ -58,7 +58,7 @@ public sealed class DirectoryCordonTests
         await using var cluster = TestCluster.Start(directories: 2);
         await cluster.SyncedAsync(Orders);
         var node = cluster.Nodes[1];
-        var from = PathsOf(node, TestCluster.Topic, 1).Single();
+        var from = GetLogDirectoryPaths(node, TestCluster.Topic, 1).Single();
         var to = from == First ? Second : First;
         await ConfigureAsync(cluster, to);
         Assert.Equal(ErrorCode.InvalidReplicaAssignment, node.Host.MoveReplica(Orders, to));
@@ -66,7 +66,7 @@ public sealed class DirectoryCordonTests
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, from));
         await ConfigureAsync(cluster, from);
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, to));
-        await cluster.WhenAsync("it has moved out", () => PathsOf(node, TestCluster.Topic, 1).Single() == to);
+        await cluster.WhenAsync("it has moved out", () => GetLogDirectoryPaths(node, TestCluster.Topic, 1).Single() == to);
     }
 
     [Fact]
@@ -81,7 +81,7 @@ public sealed class DirectoryCordonTests
         await ConfigureAsync(cluster, Second);
         cluster.Controller.Reassign(later, [2, 3, 1]);
         await cluster.WhenAsync("it is there", () => node.Find(later) is not null);
-        Assert.Equal([First], PathsOf(node, "later", 1));
+        Assert.Equal([First], GetLogDirectoryPaths(node, "later", 1));
     }
 
     private static async Task ConfigureAsync(TestCluster cluster, string cordoned)
@@ -90,13 +90,13 @@ public sealed class DirectoryCordonTests
         await cluster.WhenAsync("broker 1 knows", () => cluster.Nodes[1].Host.CordonedDirectories.SetEquals([cordoned]));
     }
 
-    private static async Task MakeAsync(TestCluster cluster, string topic, int partitions)
+    private static async Task CreateTopicAsync(TestCluster cluster, string topic, int partitions)
     {
         cluster.Controller.CreateTopic(topic, partitions, TestCluster.Ids);
         await cluster.WhenAsync("broker 1 has its replicas", () =>
             Enumerable.Range(0, partitions).All(index => cluster.Nodes[1].Find(new TopicPartition(topic, index))?.Leadership.Epoch >= 0));
     }
 
-    private static List<string> PathsOf(TestNode node, string topic, int partitions) =>
+    private static List<string> GetLogDirectoryPaths(TestNode node, string topic, int partitions) =>
         [.. Enumerable.Range(0, partitions).Select(index => Path.GetDirectoryName(node.Find(new TopicPartition(topic, index))!.Log.Folder)!)];
 }

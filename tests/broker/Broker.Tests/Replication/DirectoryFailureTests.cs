@@ -19,7 +19,7 @@ public sealed class DirectoryFailureTests
     public async Task Every_broker_tells_in_which_directory_each_of_its_replicas_lies()
     {
         await using var cluster = TestCluster.Start(Partitions, directories: 2);
-        await ReportedAsync(cluster);
+        await WaitForDirectoryAssignmentsAsync(cluster);
         Assert.All(
             TestCluster.Ids, id => Assert.Equal(2, All.Select(partition => cluster.Controller.Find(partition).DirectoryOf(id)).Distinct().Count()));
         await Task.WhenAll(All.Select(cluster.SyncedAsync));
@@ -27,14 +27,14 @@ public sealed class DirectoryFailureTests
         cluster.Controller.Fence(1);
         cluster.StartNode(1);
         await Task.WhenAll(All.Select(cluster.SyncedAsync));
-        await ReportedAsync(cluster);
+        await WaitForDirectoryAssignmentsAsync(cluster);
     }
 
     [Fact]
     public async Task What_a_leader_had_in_a_directory_that_fails_is_led_by_others_at_once_and_the_rest_goes_on()
     {
         await using var cluster = TestCluster.Start(Partitions, directories: 2);
-        await ReportedAsync(cluster);
+        await WaitForDirectoryAssignmentsAsync(cluster);
         foreach (var partition in All)
         {
             await cluster.AppendAsync(partition, Batches.Plain());
@@ -123,7 +123,7 @@ public sealed class DirectoryFailureTests
     public async Task A_broker_starts_without_a_failed_directory_and_begins_nothing_again_that_lies_there()
     {
         await using var cluster = TestCluster.Start(Partitions, directories: 2);
-        await ReportedAsync(cluster);
+        await WaitForDirectoryAssignmentsAsync(cluster);
         foreach (var partition in All)
         {
             await cluster.AppendAsync(partition, Batches.Plain());
@@ -151,7 +151,7 @@ public sealed class DirectoryFailureTests
     public async Task A_replica_that_alone_has_everything_restarts_on_an_empty_disk_only_when_another_one_is_chosen_to_lead()
     {
         await using var cluster = TestCluster.Start(Partitions, directories: 2);
-        await ReportedAsync(cluster);
+        await WaitForDirectoryAssignmentsAsync(cluster);
         var partition = All.First(candidate => Path.GetDirectoryName(cluster.Nodes[1].Find(candidate)!.Log.Folder) == TestNode.PathOf(2));
         await cluster.AppendAsync(partition, Batches.Plain());
         await cluster.SyncedAsync(partition);
@@ -178,7 +178,7 @@ public sealed class DirectoryFailureTests
     public async Task A_directory_that_is_gone_is_named_and_its_replicas_are_copied()
     {
         await using var cluster = TestCluster.Start(Partitions, directories: 2);
-        await ReportedAsync(cluster);
+        await WaitForDirectoryAssignmentsAsync(cluster);
         await Task.WhenAll(All.Select(cluster.SyncedAsync));
         await cluster.CrashAsync(1, losesPower: false);
         cluster.Controller.Fence(1);
@@ -189,7 +189,7 @@ public sealed class DirectoryFailureTests
         await Task.WhenAll(All.Select(cluster.SyncedAsync));
     }
 
-    private static Task ReportedAsync(TestCluster cluster) => cluster.WhenAsync(
+    private static Task WaitForDirectoryAssignmentsAsync(TestCluster cluster) => cluster.WhenAsync(
         "the controller knows where all replicas lie",
         () => TestCluster.Ids.All(id => All.All(partition =>
             cluster.Nodes[id].Find(partition) is { } replica

@@ -19,9 +19,9 @@ public sealed class DiskReserveLeadershipTests
     {
         await using var cluster = await StartAsync(directories: 2, settings: ("min.insync.replicas", "1"));
         await cluster.WhenAsync(
-            "the controller knows where it lies", () => cluster.Controller.Find(Orders).DirectoryOf(1) == DirectoryOf(cluster, 1));
-        Leave(cluster, 2, (Reserve / 2) - 1);
-        Leave(cluster, 3, (Reserve / 2) - 1);
+            "the controller knows where it lies", () => cluster.Controller.Find(Orders).DirectoryOf(1) == GetDirectoryId(cluster, 1));
+        SetFreeSpace(cluster, 2, (Reserve / 2) - 1);
+        SetFreeSpace(cluster, 3, (Reserve / 2) - 1);
         Assert.Equal(1, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
         await cluster.WhenAsync("broker 1 is alone", () => cluster.Controller.Find(Orders).Isr is [1]);
         var directory = Path.GetDirectoryName(cluster.Nodes[1].Find(Orders)!.Log.Folder)!;
@@ -32,8 +32,8 @@ public sealed class DiskReserveLeadershipTests
         // An operator takes longer than a replica that says that it can lead.
         await cluster.WhenAsync("broker 2 can lead", () => cluster.Controller.Image.HasOnlineReplica(cluster.Controller.Find(Orders), 2));
         cluster.Controller.ElectUncleanly(Orders);
-        Leave(cluster, 2, 2 * Reserve);
-        Leave(cluster, 3, 2 * Reserve);
+        SetFreeSpace(cluster, 2, 2 * Reserve);
+        SetFreeSpace(cluster, 3, 2 * Reserve);
         Assert.Equal(1, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
     }
 
@@ -42,8 +42,8 @@ public sealed class DiskReserveLeadershipTests
     public async Task The_last_complete_replica_leads_though_it_has_no_space()
     {
         await using var cluster = await StartAsync(keepsEligibleLeaders: true);
-        Leave(cluster, 2, (Reserve / 2) - 1);
-        Leave(cluster, 3, (Reserve / 2) - 1);
+        SetFreeSpace(cluster, 2, (Reserve / 2) - 1);
+        SetFreeSpace(cluster, 3, (Reserve / 2) - 1);
         await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain());
         await cluster.WhenAsync("broker 1 is alone", () => cluster.Controller.Find(Orders).Isr is [1]);
         await cluster.CrashAsync(1, losesPower: false);
@@ -56,8 +56,8 @@ public sealed class DiskReserveLeadershipTests
     public async Task The_lead_reaches_the_one_broker_that_has_space()
     {
         await using var cluster = await StartAsync();
-        Leave(cluster, 1, Reserve - 1);
-        Leave(cluster, 2, Reserve - 1);
+        SetFreeSpace(cluster, 1, Reserve - 1);
+        SetFreeSpace(cluster, 2, Reserve - 1);
         Assert.Equal(ErrorCode.KafkaStorageError, (await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain())).Error);
         await cluster.AppendAsync(Orders, Batches.Plain());
         Assert.Equal(3, cluster.Controller.Find(Orders).Leader);
@@ -68,9 +68,9 @@ public sealed class DiskReserveLeadershipTests
     public async Task The_lead_does_not_go_to_a_replica_that_lacks_acknowledged_records()
     {
         await using var cluster = await StartAsync();
-        Leave(cluster, 2, (Reserve / 2) - 1);
+        SetFreeSpace(cluster, 2, (Reserve / 2) - 1);
         Assert.Equal(ErrorCode.None, (await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain(), acks: 1)).Error);
-        Leave(cluster, 1, Reserve - 1);
+        SetFreeSpace(cluster, 1, Reserve - 1);
         await cluster.WhenAsync("broker 3 leads", async () =>
         {
             // Each refused record has the leader look again for one that can take over.
@@ -86,7 +86,7 @@ public sealed class DiskReserveLeadershipTests
         await using var cluster = await StartAsync();
         await cluster.AppendAsync(Orders, Batches.Idempotent(7, 0, 0, transactional: true));
         await cluster.SyncedAsync(Orders);
-        Array.ForEach(TestCluster.Ids, id => Leave(cluster, id, (Reserve / 2) - 1));
+        Array.ForEach(TestCluster.Ids, id => SetFreeSpace(cluster, id, (Reserve / 2) - 1));
         var completion = new AppendCompletion();
         cluster.LeaderOf(Orders)!.Find(Orders)!.Actor.Tell(
             new ReplicaActor.Append(Batches.Marker(7, 0, commit: true), -1, completion, Origin: AppendOrigin.Coordinator), ActorRefs.NoSender);
@@ -105,10 +105,10 @@ public sealed class DiskReserveLeadershipTests
         return cluster;
     }
 
-    private static Guid DirectoryOf(TestCluster cluster, int broker) =>
+    private static Guid GetDirectoryId(TestCluster cluster, int broker) =>
         cluster.Nodes[broker].Host.LogDirectories.Of(cluster.Nodes[broker].Find(Orders)!.Log).Identity.DirectoryId;
 
-    private static void Leave(TestCluster cluster, int broker, long free)
+    private static void SetFreeSpace(TestCluster cluster, int broker, long free)
     {
         var disk = cluster.DiskOf(broker);
         disk.CapacityBytes = disk.UsedBytes + free;

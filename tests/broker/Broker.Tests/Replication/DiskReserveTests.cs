@@ -18,7 +18,7 @@ public sealed class DiskReserveTests
     public async Task Producers_are_notified_why_go_on_at_a_leader_with_space_and_nothing_is_lost()
     {
         await using var cluster = await StartAsync();
-        Leave(cluster, 1, Reserve - 1);
+        SetFreeSpace(cluster, 1, Reserve - 1);
         var rejected = await ProduceAsync(cluster.Nodes[1]);
         Assert.Equal(ErrorCode.KafkaStorageError, rejected.ErrorCode);
         Assert.Contains(TestNode.PathOf(1), rejected.ErrorMessage, StringComparison.Ordinal);
@@ -33,7 +33,7 @@ public sealed class DiskReserveTests
     public async Task Where_all_disks_are_short_records_are_read_and_coordinators_write_until_there_is_clearly_more_space()
     {
         await using var cluster = await StartAsync();
-        Array.ForEach(TestCluster.Ids, id => Leave(cluster, id, Reserve - 1));
+        Array.ForEach(TestCluster.Ids, id => SetFreeSpace(cluster, id, Reserve - 1));
         Assert.Equal(ErrorCode.KafkaStorageError, (await ProduceAsync(cluster.Nodes[1])).ErrorCode);
         // The leader hands over, and a record that it took meanwhile might be lost.
         await cluster.WhenAsync("another broker leads", () => cluster.Controller.Find(Orders).Leader != 1);
@@ -42,9 +42,9 @@ public sealed class DiskReserveTests
         await cluster.WhenAsync(
             "a consumer gets both records",
             async () => await FetchAsync(cluster.Nodes[1]) is { ErrorCode: ErrorCode.None, HighWatermark: 2, Records.IsEmpty: false });
-        Array.ForEach(TestCluster.Ids, id => Leave(cluster, id, Reserve + (Reserve / 8)));
+        Array.ForEach(TestCluster.Ids, id => SetFreeSpace(cluster, id, Reserve + (Reserve / 8)));
         Assert.All(cluster.Nodes.Values, node => Assert.Single(node.Host.DiskSpace.Shortages));
-        Array.ForEach(TestCluster.Ids, id => Leave(cluster, id, 2 * Reserve));
+        Array.ForEach(TestCluster.Ids, id => SetFreeSpace(cluster, id, 2 * Reserve));
         Assert.All(cluster.Nodes.Values, node => Assert.Empty(node.Host.DiskSpace.Shortages));
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
@@ -54,13 +54,13 @@ public sealed class DiskReserveTests
     public async Task A_follower_leaves_the_in_sync_replicas_before_it_fills_its_disk_and_comes_back_with_space()
     {
         await using var cluster = await StartAsync();
-        Leave(cluster, 3, (Reserve / 2) - 1);
+        SetFreeSpace(cluster, 3, (Reserve / 2) - 1);
         var end = cluster.Nodes[3].Find(Orders)!.Log.LogEndOffset;
         Assert.Equal(3, cluster.Controller.Find(Orders).Isr.Length);
         await cluster.AppendAsync(Orders, Batches.Plain());
         Assert.Equal([1, 2], cluster.Controller.Find(Orders).Isr.Order());
         Assert.Equal(end, cluster.Nodes[3].Find(Orders)!.Log.LogEndOffset);
-        Leave(cluster, 3, 2 * Reserve);
+        SetFreeSpace(cluster, 3, 2 * Reserve);
         await cluster.SyncedAsync(Orders);
     }
 
@@ -75,7 +75,7 @@ public sealed class DiskReserveTests
         cluster.Controller.Configure(Orders.Topic, "segment.bytes", $"{64 * Reserve}");
         await cluster.WhenAsync(
             "large batches fit", () => cluster.Nodes.Values.All(node => node.Find(Orders)!.Log.Settings.SegmentBytes > Reserve));
-        Leave(cluster, broker, 2 * Reserve);
+        SetFreeSpace(cluster, broker, 2 * Reserve);
         for (var batch = 0; batch < 16; batch++)
         {
             await cluster.AppendAsync(Orders, Batches.Plain(valueBytes: Reserve / 5));
@@ -91,7 +91,7 @@ public sealed class DiskReserveTests
     public async Task Nobody_waits_for_a_follower_without_space_whose_broker_copies_other_partitions()
     {
         await using var cluster = await StartAsync(partitions: 4);
-        Leave(cluster, 3, (Reserve / 2) - 1);
+        SetFreeSpace(cluster, 3, (Reserve / 2) - 1);
         await cluster.AppendAsync(Orders, Batches.Plain());
         Assert.Equal([1, 2], cluster.Controller.Find(Orders).Isr.Order());
     }
@@ -104,7 +104,7 @@ public sealed class DiskReserveTests
         return cluster;
     }
 
-    private static void Leave(TestCluster cluster, int broker, long free)
+    private static void SetFreeSpace(TestCluster cluster, int broker, long free)
     {
         var disk = cluster.DiskOf(broker);
         disk.CapacityBytes = disk.UsedBytes + free;
@@ -127,13 +127,13 @@ public sealed class DiskReserveTests
             SessionEpoch = -1,
             Topics =
             [
-                new() { TopicId = IdIn(node), Partitions = [new() { CurrentLeaderEpoch = -1, LastFetchedEpoch = -1, PartitionMaxBytes = 1 << 20 }] }
+                new() { TopicId = GetTopicId(node), Partitions = [new() { CurrentLeaderEpoch = -1, LastFetchedEpoch = -1, PartitionMaxBytes = 1 << 20 }] }
             ],
         };
         return ((FetchResponse)await node.RequestAsync(ApiKey.Fetch, request)).Responses[0].Partitions[0];
     }
 
-    private static Guid IdIn(TestNode node) => node.Metadata.Current.FindTopic(Orders.Topic)!.Id;
+    private static Guid GetTopicId(TestNode node) => node.Metadata.Current.FindTopic(Orders.Topic)!.Id;
 
     private static async Task<ProduceResponse.PartitionProduceResponse> ProduceAsync(TestNode node)
     {
@@ -141,7 +141,7 @@ public sealed class DiskReserveTests
         {
             Acks = -1,
             TimeoutMs = 10_000,
-            TopicData = [new() { TopicId = IdIn(node), PartitionData = [new() { Index = 0, Records = new Records(Batches.Plain()) }] }],
+            TopicData = [new() { TopicId = GetTopicId(node), PartitionData = [new() { Index = 0, Records = new Records(Batches.Plain()) }] }],
         };
         return ((ProduceResponse)await node.RequestAsync(ApiKey.Produce, request)).Responses[0].PartitionResponses[0];
     }

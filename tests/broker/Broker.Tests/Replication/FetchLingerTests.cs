@@ -21,29 +21,29 @@ public sealed class FetchLingerTests
     public void What_comes_long_after_the_last_response_goes_at_once()
     {
         _time.Advance(Pause);
-        Assert.Equal(TimeSpan.Zero, _gathering.Left(Found(Batch), out _));
+        Assert.Equal(TimeSpan.Zero, _gathering.Left(CreateReadResult(Batch), out _));
     }
 
     [Fact]
     public void What_comes_soon_after_it_waits_for_the_rest_of_the_pause_whatever_else_comes()
     {
         _time.Advance(Pause / 4);
-        Assert.Equal(Pause * 3 / 4, _gathering.Left(Found(Batch), out var wakes));
+        Assert.Equal(Pause * 3 / 4, _gathering.Left(CreateReadResult(Batch), out var wakes));
         Assert.False(wakes);
     }
 
     [Fact]
     public void A_high_watermark_alone_waits_twice_as_long_and_no_longer_than_until_records_come()
     {
-        Assert.Equal(2 * Pause, _gathering.Left(Found(0), out var wakes));
+        Assert.Equal(2 * Pause, _gathering.Left(CreateReadResult(0), out var wakes));
         Assert.True(wakes);
     }
 
     [Fact]
     public void Much_and_errors_never_wait()
     {
-        Assert.Equal(TimeSpan.Zero, _gathering.Left(Found(1 << 20), out _));
-        var error = Found(Batch);
+        Assert.Equal(TimeSpan.Zero, _gathering.Left(CreateReadResult(1 << 20), out _));
+        var error = CreateReadResult(Batch);
         error.HasErrors = true;
         Assert.Equal(TimeSpan.Zero, _gathering.Left(error, out _));
     }
@@ -53,7 +53,7 @@ public sealed class FetchLingerTests
     {
         var none = new FetchLinger(TimeSpan.Zero, _time);
         none.OnResponse(Batch);
-        Assert.Equal((TimeSpan.Zero, TimeSpan.Zero), (none.Left(Found(Batch), out _), none.Left(Found(0), out _)));
+        Assert.Equal((TimeSpan.Zero, TimeSpan.Zero), (none.Left(CreateReadResult(Batch), out _), none.Left(CreateReadResult(0), out _)));
     }
 
     [Fact]
@@ -88,11 +88,11 @@ public sealed class FetchLingerTests
     private bool IsLate(int comesMeanwhile)
     {
         _time.Advance(Pause / 8);
-        var left = _gathering.Left(Found(Batch), out _);
+        var left = _gathering.Left(CreateReadResult(Batch), out _);
         _time.Advance(left);
         _gathering.OnResponse(Batch + (left > TimeSpan.Zero ? comesMeanwhile : 0));
         return left > TimeSpan.Zero;
     }
 
-    private static FetchReadResult Found(long bytes) => new() { Bytes = bytes };
+    private static FetchReadResult CreateReadResult(long bytes) => new() { Bytes = bytes };
 }

@@ -15,51 +15,51 @@ public sealed class FetchSessionEvictionTests
     [Fact]
     public void A_follower_takes_the_place_of_the_consumer_that_has_not_fetched_for_the_longest_time()
     {
-        var first = Begin();
-        var second = Begin();
-        Assert.True(Lives(first));
-        Assert.NotEqual(0, Begin(follower: 2));
-        Assert.Equal((true, false), (Lives(first), Lives(second)));
-        Assert.NotEqual(0, Begin(follower: 3));
-        Assert.False(Lives(first));
+        var first = BeginSession();
+        var second = BeginSession();
+        Assert.True(TryFetchInSession(first));
+        Assert.NotEqual(0, BeginSession(follower: 2));
+        Assert.Equal((true, false), (TryFetchInSession(first), TryFetchInSession(second)));
+        Assert.NotEqual(0, BeginSession(follower: 3));
+        Assert.False(TryFetchInSession(first));
     }
 
     [Fact]
     public void Neither_a_consumer_nor_another_follower_takes_the_place_of_a_follower()
     {
-        var first = Begin(follower: 2);
-        var second = Begin(follower: 3);
-        Assert.Equal((0, 0), (Begin(), Begin(follower: 4)));
-        Assert.Equal((true, true), (Lives(first), Lives(second)));
+        var first = BeginSession(follower: 2);
+        var second = BeginSession(follower: 3);
+        Assert.Equal((0, 0), (BeginSession(), BeginSession(follower: 4)));
+        Assert.Equal((true, true), (TryFetchInSession(first), TryFetchInSession(second)));
     }
 
     [Fact]
     public void A_consumer_takes_the_place_of_nobody_but_a_session_that_has_been_idle_for_two_minutes()
     {
-        var first = Begin();
-        var second = Begin(follower: 2);
+        var first = BeginSession();
+        var second = BeginSession(follower: 2);
         _clock.Advance(TimeSpan.FromMinutes(2));
-        Assert.Equal(0, Begin());
-        Assert.True(Lives(second));
+        Assert.Equal(0, BeginSession());
+        Assert.True(TryFetchInSession(second));
         _clock.Advance(TimeSpan.FromMilliseconds(1));
-        Assert.NotEqual(0, Begin());
-        Assert.Equal((false, true), (Lives(first), Lives(second)));
+        Assert.NotEqual(0, BeginSession());
+        Assert.Equal((false, true), (TryFetchInSession(first), TryFetchInSession(second)));
     }
 
     private readonly Dictionary<int, int> _epochs = [];
 
     /// <returns>The session's id; 0 for none.</returns>
-    private int Begin(int? follower = null)
+    private int BeginSession(int? follower = null)
     {
-        var id = _sessions.Plan(Request(0, 0), usesTopicIds: true, follower).SessionId;
+        var id = _sessions.Plan(CreateRequest(0, 0), usesTopicIds: true, follower).SessionId;
         _epochs[id] = 0;
         return id;
     }
 
     /// <summary>Fetches in the session.</summary>
-    private bool Lives(int session) => _sessions.Plan(Request(session, ++_epochs[session]), usesTopicIds: true).Error == Model.ErrorCode.None;
+    private bool TryFetchInSession(int session) => _sessions.Plan(CreateRequest(session, ++_epochs[session]), usesTopicIds: true).Error == Model.ErrorCode.None;
 
-    private static FetchRequest Request(int session, int epoch) => new()
+    private static FetchRequest CreateRequest(int session, int epoch) => new()
     {
         SessionId = session,
         SessionEpoch = epoch,

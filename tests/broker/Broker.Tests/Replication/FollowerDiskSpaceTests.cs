@@ -17,7 +17,7 @@ public sealed class FollowerDiskSpaceTests
     [Trait("Set", "Full")]
     public async Task It_deletes_what_its_leader_has_deleted_though_it_copies_nothing()
     {
-        await using var cluster = await WithoutSpaceAsync();
+        await using var cluster = await StartWithoutSpaceAsync();
         var follower = await DeleteAsync(cluster, 1);
         await cluster.WhenAsync("the follower has deleted the record", () => follower.Log.LogStartOffset == 1, () => cluster.Describe(Orders));
         Assert.Equal(1, follower.Log.LogEndOffset);
@@ -26,7 +26,7 @@ public sealed class FollowerDiskSpaceTests
     [Fact]
     public async Task It_is_in_sync_for_good_when_its_leader_has_deleted_all_that_it_lacked()
     {
-        await using var cluster = await WithoutSpaceAsync();
+        await using var cluster = await StartWithoutSpaceAsync();
         var follower = await DeleteAsync(cluster, 2);
         await cluster.WhenAsync(
             "the follower is in sync, and does not ask to leave",
@@ -35,7 +35,7 @@ public sealed class FollowerDiskSpaceTests
     }
 
     /// <summary>There are two records, and broker 3 has stopped before the second.</summary>
-    private static async Task<TestCluster> WithoutSpaceAsync()
+    private static async Task<TestCluster> StartWithoutSpaceAsync()
     {
         var cluster = TestCluster.Start(
             settings: [(DiskReserve.Setting, $"{Reserve}"), ("log.retention.ms", "-1")]);

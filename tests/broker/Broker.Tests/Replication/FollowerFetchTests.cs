@@ -83,7 +83,7 @@ public sealed class FollowerFetchTests
         var context = TestNode.RequestOf(ApiKey.Fetch, 18);
         context.Connection.WakeUp();
         var fetch = node.RequestAsync(context,
-            Request(node, 18, replicaId: -1, -1, fetchOffset: 1, leaderEpoch: 1, lastEpoch: -1, maxWaitMs: 60_000));
+            CreateFetchRequest(node, 18, replicaId: -1, -1, fetchOffset: 1, leaderEpoch: 1, lastEpoch: -1, maxWaitMs: 60_000));
         await node.BarrierAsync(Orders);
         Assert.False(fetch.IsCompleted);
         context.Connection.WakeUp();
@@ -95,7 +95,7 @@ public sealed class FollowerFetchTests
     {
         await using var cluster = await TestCluster.WithUncommittedAsync();
         var node = cluster.Nodes[1];
-        var request = Request(node, 18, replicaId: -1, -1, fetchOffset: 0, leaderEpoch: 1, lastEpoch: -1, maxWaitMs: 60_000);
+        var request = CreateFetchRequest(node, 18, replicaId: -1, -1, fetchOffset: 0, leaderEpoch: 1, lastEpoch: -1, maxWaitMs: 60_000);
         request.MinBytes = 1 << 20;
         request.MaxBytes = 10;
         Assert.False(((FetchResponse)await node.RequestAsync(ApiKey.Fetch, request)).Responses[0].Partitions[0].Records.IsEmpty);
@@ -108,11 +108,11 @@ public sealed class FollowerFetchTests
         var node = cluster.Nodes[1];
         cluster.Controller.Elect(Orders, 1);
         await cluster.WhenAsync("broker 1 leads in epoch 2", () => node.Find(Orders)!.Leadership is { IsLeader: true, Epoch: 2 });
-        Assert.Equal((ErrorCode.OffsetNotAvailable, -1), await LatestAsync(node, -1));
-        Assert.Equal((ErrorCode.None, 2), await LatestAsync(node, 2));
+        Assert.Equal((ErrorCode.OffsetNotAvailable, -1), await GetLatestOffsetAsync(node, -1));
+        Assert.Equal((ErrorCode.None, 2), await GetLatestOffsetAsync(node, 2));
         cluster.Network.HealAll();
         await cluster.SyncedAsync(Orders);
-        Assert.Equal((ErrorCode.None, 2), await LatestAsync(node, -1));
+        Assert.Equal((ErrorCode.None, 2), await GetLatestOffsetAsync(node, -1));
     }
 
     [Fact]
@@ -123,21 +123,21 @@ public sealed class FollowerFetchTests
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
         var leader = cluster.Nodes[1];
-        Assert.Equal((ErrorCode.OffsetOutOfRange, false, -1), await BeyondAsync(leader, -1));
+        Assert.Equal((ErrorCode.OffsetOutOfRange, false, -1), await FetchBeyondLogEndAsync(leader, -1));
         for (var i = 0; i < 12; i++)
         {
             leader.Host.Contact.Observe(hasLeaderContact: true);
             clock.Advance(TimeSpan.FromMilliseconds(100));
         }
 
-        Assert.Equal((ErrorCode.OffsetOutOfRange, false, -1), await BeyondAsync(leader, -1));
+        Assert.Equal((ErrorCode.OffsetOutOfRange, false, -1), await FetchBeyondLogEndAsync(leader, -1));
         clock.Advance(TimeSpan.FromSeconds(2));
-        Assert.Equal((ErrorCode.NotLeaderOrFollower, true, -1), await BeyondAsync(leader, -1));
+        Assert.Equal((ErrorCode.NotLeaderOrFollower, true, -1), await FetchBeyondLogEndAsync(leader, -1));
         // A follower of an old leader truncates nothing: it knows the leader's epoch.
-        Assert.Equal((ErrorCode.OffsetOutOfRange, false, -1), await BeyondAsync(leader, 2));
+        Assert.Equal((ErrorCode.OffsetOutOfRange, false, -1), await FetchBeyondLogEndAsync(leader, 2));
         Assert.Equal((ErrorCode.None, 1), await FetchAsync(leader, -1, -1, fetchOffset: 0, leaderEpoch: 0));
         // A follower, which may have less than all that is committed, says who leads.
-        Assert.Equal((ErrorCode.NotLeaderOrFollower, false, 1), await BeyondAsync(cluster.Nodes[2], -1));
+        Assert.Equal((ErrorCode.NotLeaderOrFollower, false, 1), await FetchBeyondLogEndAsync(cluster.Nodes[2], -1));
     }
 
     [Fact]
@@ -181,17 +181,17 @@ public sealed class FollowerFetchTests
         Assert.Throws<InvalidDataException>(() => connection.VersionOf(ApiKey.ListOffsets));
         for (var i = 0; i < 2; i++)
         {
-            var request = Request(node, 18, 2, node.Metadata.Current.Brokers[2].Epoch, fetchOffset: 0, leaderEpoch: 1, lastEpoch: -1, maxWaitMs: 0);
+            var request = CreateFetchRequest(node, 18, 2, node.Metadata.Current.Brokers[2].Epoch, fetchOffset: 0, leaderEpoch: 1, lastEpoch: -1, maxWaitMs: 0);
             var response = await connection.RequestAsync<FetchResponse>(ApiKey.Fetch, request, Wait.Timeout, default);
-            Assert.Equal(2, Count(response.Responses[0].Partitions[0].Records.Memory.Span));
+            Assert.Equal(2, CountRecords(response.Responses[0].Partitions[0].Records.Memory.Span));
         }
 
         // Responses that arrive together keep their order and their bytes.
         var offsets = Enumerable.Range(0, 60).Select(index => index % 2 * 2).ToList();
         var requests = offsets.ConvertAll(
-            offset => Request(node, 18, 2, node.Metadata.Current.Brokers[2].Epoch, offset, leaderEpoch: 1, lastEpoch: -1, maxWaitMs: 0));
+            offset => CreateFetchRequest(node, 18, 2, node.Metadata.Current.Brokers[2].Epoch, offset, leaderEpoch: 1, lastEpoch: -1, maxWaitMs: 0));
         var responses = await connection.RequestAllAsync<FetchResponse>(ApiKey.Fetch, requests, Wait.Timeout, default);
-        Assert.Equal(offsets, responses.Select(response => 2 - Count(response.Responses[0].Partitions[0].Records.Memory.Span)));
+        Assert.Equal(offsets, responses.Select(response => 2 - CountRecords(response.Responses[0].Partitions[0].Records.Memory.Span)));
 
         await listener.DisposeAsync();
         await Assert.ThrowsAnyAsync<IOException>(() =>
@@ -207,17 +207,17 @@ public sealed class FollowerFetchTests
         using var records = data.Records;
         var bytes = new byte[records.Length];
         records.Source?.Read(0, bytes);
-        return (data.ErrorCode, Count(bytes));
+        return (data.ErrorCode, CountRecords(bytes));
     }
 
     /// <summary>A fetch from far behind the log's end.</summary>
     /// <returns>The error, whether the connection ends, and who is named as the leader.</returns>
-    private static async Task<(ErrorCode Error, bool Closes, int Leader)> BeyondAsync(TestNode node, int replicaId)
+    private static async Task<(ErrorCode Error, bool Closes, int Leader)> FetchBeyondLogEndAsync(TestNode node, int replicaId)
     {
         var context = TestNode.RequestOf(ApiKey.Fetch, 18);
         var brokerEpoch = replicaId < 0 ? -1 : node.Metadata.Current.Brokers[replicaId].Epoch;
         var response = (FetchResponse)await node.RequestAsync(
-            context, Request(node, 18, replicaId, brokerEpoch, fetchOffset: 100, leaderEpoch: 0, lastEpoch: -1, maxWaitMs: 0));
+            context, CreateFetchRequest(node, 18, replicaId, brokerEpoch, fetchOffset: 100, leaderEpoch: 0, lastEpoch: -1, maxWaitMs: 0));
         var data = response.Responses[0].Partitions[0];
         return (data.ErrorCode, context.CloseReason is not null, data.CurrentLeader.LeaderId);
     }
@@ -228,10 +228,10 @@ public sealed class FollowerFetchTests
         // A debugging consumer has no place in the versions that carry the broker epoch.
         short version = replicaId == -2 || (replicaId >= 0 && brokerEpoch == -1) ? (short)14 : (short)18;
         return (FetchResponse)await node.RequestAsync(
-            ApiKey.Fetch, Request(node, version, replicaId, brokerEpoch, fetchOffset, leaderEpoch, lastEpoch, maxWaitMs), version);
+            ApiKey.Fetch, CreateFetchRequest(node, version, replicaId, brokerEpoch, fetchOffset, leaderEpoch, lastEpoch, maxWaitMs), version);
     }
 
-    private static FetchRequest Request(
+    private static FetchRequest CreateFetchRequest(
         TestNode node, short version, int replicaId, long brokerEpoch, long fetchOffset, int leaderEpoch, int lastEpoch, int maxWaitMs)
     {
         var request = new FetchRequest
@@ -267,7 +267,7 @@ public sealed class FollowerFetchTests
         return request;
     }
 
-    private static async Task<(ErrorCode Error, long Offset)> LatestAsync(TestNode node, int replicaId)
+    private static async Task<(ErrorCode Error, long Offset)> GetLatestOffsetAsync(TestNode node, int replicaId)
     {
         var request = new ListOffsetsRequest
         {
@@ -278,7 +278,7 @@ public sealed class FollowerFetchTests
         return (response.ErrorCode, response.Offset);
     }
 
-    private static int Count(ReadOnlySpan<byte> bytes)
+    private static int CountRecords(ReadOnlySpan<byte> bytes)
     {
         var records = 0;
         for (; RecordBatchHeader.TryRead(bytes, out var header) == ErrorCode.None

@@ -13,7 +13,7 @@ public sealed class FollowerRetentionTests
     [Fact]
     public async Task Followers_that_have_nothing_left_take_the_next_record()
     {
-        await using var cluster = await WithOldRecordAsync();
+        await using var cluster = await StartWithOldRecordAsync();
         await ExpireAsync(cluster, 2);
         await ExpireAsync(cluster, 3);
         Assert.Equal(1, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
@@ -23,7 +23,7 @@ public sealed class FollowerRetentionTests
     [Fact]
     public async Task The_end_of_a_follower_that_comes_back_with_nothing_left_does_not_move_back()
     {
-        await using var cluster = await WithOldRecordAsync();
+        await using var cluster = await StartWithOldRecordAsync();
         cluster.Network.Isolate(3, [1, 2]);
         cluster.Controller.Fence(3);
         await ExpireAsync(cluster, 3);
@@ -36,7 +36,7 @@ public sealed class FollowerRetentionTests
         Assert.Equal(1, cluster.Nodes[3].Find(Orders)!.Log.LogStartOffset);
     }
 
-    private static async Task<TestCluster> WithOldRecordAsync()
+    private static async Task<TestCluster> StartWithOldRecordAsync()
     {
         var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());

@@ -25,7 +25,7 @@ public sealed class FollowerSessionTests
         Assert.Empty((await leader.FetchAsync()).Responses);
         await leader.AppendAsync(Second);
         var response = await leader.FetchAsync();
-        Assert.Equal((1, false), (Only(response).PartitionIndex, Only(response).Records.IsEmpty));
+        Assert.Equal((1, false), (GetSinglePartition(response).PartitionIndex, GetSinglePartition(response).Records.IsEmpty));
     }
 
     [Fact]
@@ -36,7 +36,7 @@ public sealed class FollowerSessionTests
         var waiting = leader.FetchAsync(maxWaitMs: 60_000);
         Assert.False(waiting.IsCompleted);
         await leader.AppendAsync(First);
-        Assert.Equal(0, Only(await waiting).PartitionIndex);
+        Assert.Equal(0, GetSinglePartition(await waiting).PartitionIndex);
     }
 
     [Fact]
@@ -47,7 +47,7 @@ public sealed class FollowerSessionTests
         await leader.AppendAsync(Second);
         var first = Assert.Single((await leader.FetchAsync(maxBytes: 1, At(0), At(1))).Responses[0].Partitions,
             partition => !partition.Records.IsEmpty);
-        var second = Only(await leader.FetchAsync(maxBytes: 1, At(first.PartitionIndex, offset: 1)));
+        var second = GetSinglePartition(await leader.FetchAsync(maxBytes: 1, At(first.PartitionIndex, offset: 1)));
         Assert.Equal([0, 1], new[] { first.PartitionIndex, second.PartitionIndex }.Order());
         Assert.False(second.Records.IsEmpty);
     }
@@ -61,9 +61,9 @@ public sealed class FollowerSessionTests
             await leader.AppendAsync(partition);
         }
 
-        var first = Served(await leader.FetchAsync(maxBytes: 1, At(0), At(1)));
-        var second = Served(await leader.FetchAsync(maxBytes: 1, At(first, offset: 1)));
-        var third = Served(await leader.FetchAsync(maxBytes: 1, At(second, offset: 1)));
+        var first = GetServedPartitionIndex(await leader.FetchAsync(maxBytes: 1, At(0), At(1)));
+        var second = GetServedPartitionIndex(await leader.FetchAsync(maxBytes: 1, At(first, offset: 1)));
+        var third = GetServedPartitionIndex(await leader.FetchAsync(maxBytes: 1, At(second, offset: 1)));
         Assert.Equal([0, 1, 0], [first, second, third]);
     }
 
@@ -76,7 +76,7 @@ public sealed class FollowerSessionTests
         Assert.Contains((await leader.FetchAsync(At(0, offset: 2), At(1))).Responses[0].Partitions,
             partition => partition.DivergingEpoch.EndOffset == 1);
         Assert.Empty((await leader.FetchAsync(new FetchRequest.ForgottenTopic { TopicId = leader.TopicId, Partitions = [0] })).Responses);
-        var response = Only(await leader.FetchAsync(At(0)));
+        var response = GetSinglePartition(await leader.FetchAsync(At(0)));
         Assert.Equal((-1, false), (response.DivergingEpoch.Epoch, response.Records.IsEmpty));
     }
 
@@ -86,9 +86,9 @@ public sealed class FollowerSessionTests
         await using var leader = await StartAsync();
         await leader.AppendAsync(First);
         await leader.FetchAsync(At(0, offset: 1), At(1));
-        var diverging = Only(await leader.FetchAsync(At(0, offset: 2)));
+        var diverging = GetSinglePartition(await leader.FetchAsync(At(0, offset: 2)));
         Assert.Equal(1, diverging.DivergingEpoch.EndOffset);
-        Assert.Equal(diverging.HighWatermark, Only(await leader.FetchAsync(At(0, offset: 1))).HighWatermark);
+        Assert.Equal(diverging.HighWatermark, GetSinglePartition(await leader.FetchAsync(At(0, offset: 1))).HighWatermark);
     }
 
     [Fact]
@@ -169,12 +169,12 @@ public sealed class FollowerSessionTests
     {
         var clock = new FakeTimeProvider();
         await using var leader = await StartAsync(clock, isFollowerInSync: false);
-        var pause = await ExceedAsync(leader);
+        var pause = await ExceedQuotaAsync(leader);
         var waiting = leader.FetchAsync(At(0, offset: 1), maxWaitMs: 60_000);
         clock.Advance(pause - TimeSpan.FromMilliseconds(1));
         Assert.False(waiting.IsCompleted);
         clock.Advance(TimeSpan.FromMilliseconds(1));
-        Assert.False(Only(await waiting).Records.IsEmpty);
+        Assert.False(GetSinglePartition(await waiting).Records.IsEmpty);
     }
 
     [Fact]
@@ -182,12 +182,12 @@ public sealed class FollowerSessionTests
     {
         var clock = new FakeTimeProvider();
         await using var leader = await StartAsync(clock, isFollowerInSync: false);
-        var pause = await ExceedAsync(leader);
+        var pause = await ExceedQuotaAsync(leader);
         Assert.Empty((await leader.FetchAsync(At(0, offset: 1))).Responses);
         clock.Advance(pause - TimeSpan.FromMilliseconds(1));
         Assert.Empty((await leader.FetchAsync()).Responses);
         clock.Advance(TimeSpan.FromMilliseconds(1));
-        Assert.False(Only(await leader.FetchAsync()).Records.IsEmpty);
+        Assert.False(GetSinglePartition(await leader.FetchAsync()).Records.IsEmpty);
         Assert.True(leader.IsLimitExceeded);
     }
 
@@ -195,23 +195,23 @@ public sealed class FollowerSessionTests
     public async Task A_throttle_does_not_hold_up_who_is_in_sync()
     {
         await using var leader = await StartAsync(new FakeTimeProvider());
-        await ExceedAsync(leader);
-        Assert.False(Only(await leader.FetchAsync(At(0, offset: 1))).Records.IsEmpty);
+        await ExceedQuotaAsync(leader);
+        Assert.False(GetSinglePartition(await leader.FetchAsync(At(0, offset: 1))).Records.IsEmpty);
     }
 
     [Fact]
     public async Task A_throttle_does_not_hold_up_other_partitions()
     {
         await using var leader = await StartAsync(new FakeTimeProvider(), isFollowerInSync: false);
-        await ExceedAsync(leader);
+        await ExceedQuotaAsync(leader);
         await leader.AppendAsync(Second);
-        var response = Only(await leader.FetchAsync(At(0, offset: 1), At(1)));
+        var response = GetSinglePartition(await leader.FetchAsync(At(0, offset: 1), At(1)));
         Assert.Equal((1, false), (response.PartitionIndex, response.Records.IsEmpty));
     }
 
     /// <summary>Has the follower fetch more than is allowed, and leaves as much for it.</summary>
     /// <returns>How long the quota stays exceeded.</returns>
-    private static async Task<TimeSpan> ExceedAsync(Leader leader)
+    private static async Task<TimeSpan> ExceedQuotaAsync(Leader leader)
     {
         await leader.LimitAsync(First, bytesPerSecond: 100);
         await leader.AppendAsync(First, valueBytes: 500);
@@ -219,7 +219,7 @@ public sealed class FollowerSessionTests
         await leader.Cluster.WhenAsync(
             "all is committed, or waits for the follower",
             () => leader.Replica(First).Log.LogEndOffset == 2 && leader.Replica(First).HighWatermark == (leader.IsFollowerInSync ? 0 : 2));
-        var fetched = Only(await leader.FetchAsync(maxBytes: 1, At(0)));
+        var fetched = GetSinglePartition(await leader.FetchAsync(maxBytes: 1, At(0)));
         Assert.True(leader.IsLimitExceeded);
         return TimeSpan.FromMilliseconds(Math.Ceiling(fetched.Records.Length * 1000 / 100.0));
     }
@@ -227,10 +227,10 @@ public sealed class FollowerSessionTests
     private static FetchRequest.FetchPartition At(int partition, long offset = 0) =>
         new() { Partition = partition, FetchOffset = offset, PartitionMaxBytes = 1 << 20 };
 
-    private static int Served(FetchResponse response) =>
+    private static int GetServedPartitionIndex(FetchResponse response) =>
         Assert.Single(response.Responses[0].Partitions, partition => !partition.Records.IsEmpty).PartitionIndex;
 
-    private static FetchResponse.PartitionData Only(FetchResponse response) => Assert.Single(Assert.Single(response.Responses).Partitions);
+    private static FetchResponse.PartitionData GetSinglePartition(FetchResponse response) => Assert.Single(Assert.Single(response.Responses).Partitions);
 
     /// <param name="clock">What the leader measures time by; the system's where nothing is said.</param>
     private static async Task<Leader> StartAsync(TimeProvider? clock = null, bool isFollowerInSync = true)

@@ -395,20 +395,20 @@ public sealed class FollowerTests
         var batch = Batches.Plain();
         RecordBatchHeader.SetBaseOffset(batch, 1);
         RecordBatchHeader.SetLeaderEpoch(batch, 0);
-        Assert.Equal(new FollowResult(ErrorCode.None, null), await BringAsync(replica, new FetchPosition(0, 1, 0), batch));
-        Assert.Equal(1, (await BringAsync(replica, new FetchPosition(1, 0, 0), batch)).Next!.Offset);
+        Assert.Equal(new FollowResult(ErrorCode.None, null), await DeliverBatchAsync(replica, new FetchPosition(0, 1, 0), batch));
+        Assert.Equal(1, (await DeliverBatchAsync(replica, new FetchPosition(1, 0, 0), batch)).Next!.Offset);
         Assert.Equal(1, replica.Log.LogEndOffset);
-        Assert.Equal(2, (await BringAsync(replica, new FetchPosition(1, 1, 0), batch)).Next!.Offset);
+        Assert.Equal(2, (await DeliverBatchAsync(replica, new FetchPosition(1, 1, 0), batch)).Next!.Offset);
 
         // Nor while it leads, whatever the epoch.
         cluster.Controller.Elect(Orders, 3);
         await cluster.WhenAsync("broker 3 leads in epoch 2", () => replica.Leadership is { IsLeader: true, Epoch: 2 });
         RecordBatchHeader.SetBaseOffset(batch, 2);
-        Assert.Equal(new FollowResult(ErrorCode.None, null), await BringAsync(replica, new FetchPosition(2, 2, 0), batch));
+        Assert.Equal(new FollowResult(ErrorCode.None, null), await DeliverBatchAsync(replica, new FetchPosition(2, 2, 0), batch));
         Assert.Equal(2, replica.Log.LogEndOffset);
     }
 
-    private static async Task<FollowResult> BringAsync(Replica replica, FetchPosition at, byte[] batch)
+    private static async Task<FollowResult> DeliverBatchAsync(Replica replica, FetchPosition at, byte[] batch)
     {
         var reply = new TaskCompletionSource<FollowResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         replica.Actor.Tell(new ReplicaActor.AppendFetched(at, batch, 0, 0, reply), Akka.Actor.ActorRefs.NoSender);

@@ -28,7 +28,7 @@ public sealed class PartitionLeaderModelTests
     private sealed class Run
     {
         private readonly Random _random;
-        private readonly long[] _held = [0, 0, 0, 0];
+        private readonly long[] _logEndOffsets = [0, 0, 0, 0];
         private readonly Dictionary<int, BrokerRegistration> _brokers = new[] { 1, 2, 3 }.ToDictionary(
             id => id, id => Registrations.Broker(id, epoch: id));
         private PartitionLeader _leader;
@@ -44,7 +44,7 @@ public sealed class PartitionLeaderModelTests
         {
             _random = random;
             _minInSync = random.Next(1, 3);
-            _leader = Lead(_committed, interrupted: null);
+            _leader = CreateLeader(_committed, interrupted: null);
         }
 
         public void Step()
@@ -53,24 +53,24 @@ public sealed class PartitionLeaderModelTests
             if (_random.Next(40) == 0)
             {
                 // Its actor was ended, and another one takes its place. What was proposed may be at the controller still.
-                _leader = Lead(_random.Next(2) == 0 ? _committed : _adopted, _leader.Interrupt());
+                _leader = CreateLeader(_random.Next(2) == 0 ? _committed : _adopted, _leader.Interrupt());
                 return;
             }
 
-            StepOn();
+            RunRandomStep();
         }
 
-        private PartitionLeader Lead(PartitionRegistration registration, InterruptedLeadership? interrupted) => new(
-            1, registration, _minInSync, _held[1], _highWatermark, _nowMs, MaxLagMs, new FollowerBrokers(id => _brokers[id], _silent.Contains),
+        private PartitionLeader CreateLeader(PartitionRegistration registration, InterruptedLeadership? interrupted) => new(
+            1, registration, _minInSync, _logEndOffsets[1], _highWatermark, _nowMs, MaxLagMs, new FollowerBrokers(id => _brokers[id], _silent.Contains),
             interrupted);
 
-        private void StepOn()
+        private void RunRandomStep()
         {
             switch (_random.Next(8))
             {
                 case 0 or 1:
-                    _held[1] += _random.Next(1, 5);
-                    _leader.Appended(_held[1]);
+                    _logEndOffsets[1] += _random.Next(1, 5);
+                    _leader.Appended(_logEndOffsets[1]);
                     break;
                 case 2 or 3:
                     Fetch(_random.Next(2, 4));
@@ -79,7 +79,7 @@ public sealed class PartitionLeaderModelTests
                     _atController = _leader.Propose(_nowMs) ?? _atController;
                     break;
                 case 5:
-                    Decide();
+                    DecideProposal();
                     break;
                 case 6:
                     _adopted = _committed;
@@ -109,18 +109,18 @@ public sealed class PartitionLeaderModelTests
             // Any ISR member may be elected next, so each must hold all records below the high watermark.
             Assert.All(
                 _committed.Isr,
-                member => Assert.True(_held[member] >= _highWatermark, $"{member} is in sync and holds {_held[member]} of {_highWatermark}."));
+                member => Assert.True(_logEndOffsets[member] >= _highWatermark, $"{member} is in sync and holds {_logEndOffsets[member]} of {_highWatermark}."));
         }
 
         private void Fetch(int follower)
         {
-            _leader.Fetched(follower, follower, _held[follower], _nowMs);
+            _leader.Fetched(follower, follower, _logEndOffsets[follower], _nowMs);
             // The response comes, or gets lost.
-            _held[follower] = Math.Min(_held[1], _held[follower] + _random.Next(5));
+            _logEndOffsets[follower] = Math.Min(_logEndOffsets[1], _logEndOffsets[follower] + _random.Next(5));
         }
 
         /// <summary>What was committed is learned from the response, from the metadata later on, or from both.</summary>
-        private void Decide()
+        private void DecideProposal()
         {
             if (_atController is not { } proposal)
             {

@@ -15,7 +15,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void High_watermark_waits_for_the_slowest_in_sync_replica()
     {
-        var leader = Lead([1, 2, 3]);
+        var leader = CreateLeader([1, 2, 3]);
         Assert.Equal(0, leader.Appended(10));
         Assert.Equal(0, Fetch(leader, 2, 10));
         Assert.Equal(7, Fetch(leader, 3, 7));
@@ -25,7 +25,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void A_new_leader_takes_no_earlier_position_of_a_follower_for_granted()
     {
-        var leader = Lead([1, 2], logEndOffset: 10, highWatermark: 4);
+        var leader = CreateLeader([1, 2], logEndOffset: 10, highWatermark: 4);
         Assert.Equal(4, leader.HighWatermark);
         Assert.Equal(4, leader.Appended(12));
         Assert.Equal(9, Fetch(leader, 2, 9));
@@ -34,7 +34,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void High_watermark_never_moves_back()
     {
-        var leader = Lead([1, 2], logEndOffset: 10, highWatermark: 8);
+        var leader = CreateLeader([1, 2], logEndOffset: 10, highWatermark: 8);
         Assert.Equal(8, Fetch(leader, 2, 3));
         Assert.Equal(8, Fetch(leader, 2, 5));
         Assert.Equal(9, Fetch(leader, 2, 9));
@@ -43,7 +43,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void A_follower_out_of_sync_holds_nothing_back()
     {
-        var leader = Lead([1, 2]);
+        var leader = CreateLeader([1, 2]);
         leader.Appended(10);
         Fetch(leader, 3, 2);
         Assert.Equal(10, Fetch(leader, 2, 10));
@@ -52,7 +52,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void A_caught_up_follower_that_may_join_is_waited_for()
     {
-        var leader = Lead([1]);
+        var leader = CreateLeader([1]);
         leader.Appended(10);
         Fetch(leader, 2, 10);
         Assert.Equal(10, leader.Appended(20));
@@ -63,7 +63,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void A_follower_that_started_again_is_not_waited_for_on_the_word_of_its_earlier_incarnation()
     {
-        var leader = Lead([1]);
+        var leader = CreateLeader([1]);
         leader.Appended(10);
         Fetch(leader, 2, 10);
         _brokers[2] = _brokers[2] with { Epoch = 99 };
@@ -73,7 +73,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void A_caught_up_follower_that_is_fenced_is_not_waited_for()
     {
-        var leader = Lead([1]);
+        var leader = CreateLeader([1]);
         leader.Appended(10);
         Fetch(leader, 2, 10);
         _brokers[2] = _brokers[2] with { Fenced = true };
@@ -86,7 +86,7 @@ public sealed class PartitionLeaderTests
         var online = new Guid(2, 1, 0, new byte[8]);
         var failed = new Guid(2, 2, 0, new byte[8]);
         _brokers[2] = _brokers[2] with { LogDirectories = [online, failed] };
-        var leader = Lead([1, 2]);
+        var leader = CreateLeader([1, 2]);
         leader.Appended(10);
         Fetch(leader, 2, 10);
         var registration = Registrations.Partition([1, 2, 3], [1], leader: 1, partitionEpoch: 1);
@@ -103,7 +103,7 @@ public sealed class PartitionLeaderTests
     [InlineData(2, 10)]
     public void A_follower_that_the_controller_takes_out_of_sync_is_not_waited_for_until_it_asks_again(int minInSync, long expected)
     {
-        var leader = Lead([1, 2], minInSync: minInSync);
+        var leader = CreateLeader([1, 2], minInSync: minInSync);
         leader.Appended(10);
         Fetch(leader, 2, 10);
         Assert.Equal(10, leader.Appended(20));
@@ -117,7 +117,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void Below_min_in_sync_replicas_nothing_new_is_committed()
     {
-        var leader = Lead([1], minInSync: 2);
+        var leader = CreateLeader([1], minInSync: 2);
         Assert.True(leader.IsUnderMinIsr);
         Assert.Equal(0, leader.Appended(10));
         Assert.Equal(10, leader.HeldByIsr);
@@ -130,7 +130,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void Min_in_sync_replicas_asks_for_no_more_than_there_are()
     {
-        var leader = Lead([1], replicas: [1], minInSync: 2);
+        var leader = CreateLeader([1], replicas: [1], minInSync: 2);
         Assert.False(leader.IsUnderMinIsr);
         Assert.Equal(5, leader.Appended(5));
     }
@@ -138,7 +138,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void A_follower_joins_when_it_holds_what_is_committed()
     {
-        var leader = Lead([1, 2]);
+        var leader = CreateLeader([1, 2]);
         leader.Appended(10);
         Fetch(leader, 2, 10);
         Fetch(leader, 3, 9);
@@ -150,7 +150,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void A_follower_joins_only_when_it_has_reached_the_epoch_of_its_leader()
     {
-        var leader = Lead([1, 2], logEndOffset: 10, highWatermark: 4);
+        var leader = CreateLeader([1, 2], logEndOffset: 10, highWatermark: 4);
         Fetch(leader, 3, 9);
         Assert.Null(leader.Propose(0));
         Fetch(leader, 3, 10);
@@ -164,7 +164,7 @@ public sealed class PartitionLeaderTests
     public void A_follower_does_not_join_fenced_or_shutting_down_or_as_an_earlier_incarnation(bool fenced, bool shuttingDown, long epochOfFetch)
     {
         _brokers[3] = _brokers[3] with { Fenced = fenced, InControlledShutdown = shuttingDown };
-        var leader = Lead([1, 2]);
+        var leader = CreateLeader([1, 2]);
         leader.Fetched(3, epochOfFetch, 0, 0);
         Assert.Null(leader.Propose(0));
     }
@@ -172,7 +172,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void A_follower_leaves_when_it_has_not_caught_up_for_the_whole_lag_time()
     {
-        var leader = Lead([1, 2, 3]);
+        var leader = CreateLeader([1, 2, 3]);
         leader.Appended(10);
         Fetch(leader, 2, 10, nowMs: 500);
         Fetch(leader, 3, 5, nowMs: 500);
@@ -183,7 +183,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void A_follower_that_says_nothing_at_all_leaves_at_once_and_is_not_waited_for_afterwards()
     {
-        var leader = Lead([1, 2, 3], minInSync: 2);
+        var leader = CreateLeader([1, 2, 3], minInSync: 2);
         leader.Appended(10);
         Fetch(leader, 2, 10);
         Fetch(leader, 3, 10);
@@ -200,7 +200,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void Those_who_say_nothing_stay_for_the_lag_time_where_without_them_too_few_would_be_left()
     {
-        var leader = Lead([1, 2, 3], minInSync: 2);
+        var leader = CreateLeader([1, 2, 3], minInSync: 2);
         leader.Appended(10);
         _silent.UnionWith([2, 3]);
         Assert.Null(leader.Propose(MaxLagMs));
@@ -210,7 +210,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void A_follower_that_is_always_a_little_behind_is_in_sync()
     {
-        var leader = Lead([1, 2]);
+        var leader = CreateLeader([1, 2]);
         for (var second = 1; second <= 10; second++)
         {
             leader.Appended(10 * second);
@@ -222,7 +222,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void Nobody_leaves_an_idle_partition()
     {
-        var leader = Lead([1, 2]);
+        var leader = CreateLeader([1, 2]);
         Fetch(leader, 2, 0);
         Assert.Null(leader.Propose(100 * MaxLagMs));
     }
@@ -230,7 +230,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void Until_the_controller_has_committed_it_a_leaving_follower_holds_the_high_watermark_back()
     {
-        var leader = Lead([1, 2]);
+        var leader = CreateLeader([1, 2]);
         leader.Appended(10);
         var proposal = leader.Propose(MaxLagMs + 1)!;
         Assert.Equal(0, leader.HighWatermark);
@@ -241,7 +241,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void From_its_proposal_on_a_joining_follower_holds_the_high_watermark_back()
     {
-        var leader = Lead([1]);
+        var leader = CreateLeader([1]);
         Fetch(leader, 2, 0);
         Assert.NotNull(leader.Propose(0));
         leader.Appended(10);
@@ -251,7 +251,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void A_proposed_member_does_not_count_towards_min_in_sync_replicas()
     {
-        var leader = Lead([1], minInSync: 2);
+        var leader = CreateLeader([1], minInSync: 2);
         Fetch(leader, 2, 0);
         Assert.NotNull(leader.Propose(0));
         Assert.True(leader.IsUnderMinIsr);
@@ -260,7 +260,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void One_proposal_is_under_way_at_a_time()
     {
-        var leader = Lead([1]);
+        var leader = CreateLeader([1]);
         Fetch(leader, 2, 0);
         Assert.NotNull(leader.Propose(0));
         Fetch(leader, 3, 0);
@@ -274,7 +274,7 @@ public sealed class PartitionLeaderTests
     [InlineData(ErrorCode.UnknownTopicOrPartition)]
     public void A_proposal_that_came_too_late_stays_in_force_until_the_metadata_tells_more(ErrorCode error)
     {
-        var leader = Lead([1]);
+        var leader = CreateLeader([1]);
         Fetch(leader, 2, 0);
         Respond(leader, leader.Propose(0)!, error);
         leader.Appended(10);
@@ -289,7 +289,7 @@ public sealed class PartitionLeaderTests
     [InlineData(ErrorCode.OperationNotAttempted)]
     public void A_proposal_that_was_refused_is_made_again_after_a_pause(ErrorCode error)
     {
-        var leader = Lead([1]);
+        var leader = CreateLeader([1]);
         Fetch(leader, 2, 0);
         Respond(leader, leader.Propose(0)!, error);
         Assert.Null(leader.Propose(1));
@@ -299,7 +299,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void A_response_to_a_proposal_that_the_metadata_has_overtaken_says_nothing()
     {
-        var leader = Lead([1, 2]);
+        var leader = CreateLeader([1, 2]);
         leader.Appended(10);
         var proposal = leader.Propose(MaxLagMs + 1)!;
         leader.Adopt(Registrations.Partition([1, 2, 3], [1, 2, 3], leader: 1, partitionEpoch: 4), 1);
@@ -312,7 +312,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void Metadata_no_later_than_what_is_known_changes_nothing()
     {
-        var leader = Lead([1, 2]);
+        var leader = CreateLeader([1, 2]);
         leader.Adopt(Registrations.Partition([1, 2, 3], [1, 2, 3], leader: 1, partitionEpoch: 2), 1);
         Assert.False(leader.Adopt(Registrations.Partition([1, 2, 3], [1], leader: 1, partitionEpoch: 1), 1));
         Assert.Equal([1, 2, 3], leader.Isr.AsEnumerable());
@@ -321,7 +321,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void A_later_partition_epoch_keeps_what_is_known_of_the_followers()
     {
-        var leader = Lead([1, 2]);
+        var leader = CreateLeader([1, 2]);
         leader.Appended(10);
         Fetch(leader, 2, 6);
         Fetch(leader, 3, 8);
@@ -332,7 +332,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void What_was_asked_for_before_the_isr_changed_is_not_asked_for_after_it()
     {
-        var leader = Lead([1, 2], minInSync: 2);
+        var leader = CreateLeader([1, 2], minInSync: 2);
         leader.Appended(10);
         Fetch(leader, 2, 0);
         Respond(leader, leader.Propose(MaxLagMs + 1)!, ErrorCode.None);
@@ -348,7 +348,7 @@ public sealed class PartitionLeaderTests
     [InlineData(3, 0)]
     public void A_response_may_rest_on_more_to_be_in_sync_and_never_counts_with_fewer(int later, long expected)
     {
-        var leader = Lead([1, 2], minInSync: 2);
+        var leader = CreateLeader([1, 2], minInSync: 2);
         leader.Appended(10);
         Fetch(leader, 2, 0);
         leader.RaiseMinInSyncReplicas(later);
@@ -360,7 +360,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void A_follower_that_copies_nothing_more_stays_out_of_sync_while_the_high_watermark_stands_still()
     {
-        var leader = Lead([1, 2], minInSync: 2);
+        var leader = CreateLeader([1, 2], minInSync: 2);
         Fetch(leader, 2, 0);
         leader.Appended(10);
         Respond(leader, leader.Propose(MaxLagMs + 1)!, ErrorCode.None);
@@ -371,10 +371,10 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void A_restarted_leader_waits_for_the_replicas_that_it_had_proposed_and_not_for_one_that_is_away()
     {
-        var before = Lead([1]);
+        var before = CreateLeader([1]);
         Fetch(before, 2, 0);
         var proposal = before.Propose(0)!;
-        var leader = Lead([1], interrupted: before.Interrupt());
+        var leader = CreateLeader([1], interrupted: before.Interrupt());
         Assert.Same(proposal, leader.Proposal);
         leader.Appended(10);
         Assert.Equal(0, leader.Passed(10 * MaxLagMs));
@@ -384,10 +384,10 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void A_restarted_leader_keeps_in_sync_replicas_that_its_metadata_does_not_show_yet()
     {
-        var before = Lead([1]);
+        var before = CreateLeader([1]);
         Fetch(before, 2, 0);
         Respond(before, before.Propose(0)!, ErrorCode.None);
-        var leader = Lead([1], interrupted: before.Interrupt());
+        var leader = CreateLeader([1], interrupted: before.Interrupt());
         Assert.Equal(0, leader.Appended(10));
         Assert.Equal(10, Fetch(leader, 2, 10));
     }
@@ -398,7 +398,7 @@ public sealed class PartitionLeaderTests
     [Fact]
     public void A_follower_that_got_all_there_was_stays_in_sync_though_appends_wait_in_the_mailbox()
     {
-        var leader = Lead([1, 2], replicas: [1, 2]);
+        var leader = CreateLeader([1, 2], replicas: [1, 2]);
         for (var second = 1; second <= 100; second++)
         {
             leader.Appended((10 * second) + 1);
@@ -407,7 +407,7 @@ public sealed class PartitionLeaderTests
         }
     }
 
-    private PartitionLeader Lead(
+    private PartitionLeader CreateLeader(
         int[] isr, int[]? replicas = null, int minInSync = 1, long logEndOffset = 0, long highWatermark = 0,
         InterruptedLeadership? interrupted = null)
     {

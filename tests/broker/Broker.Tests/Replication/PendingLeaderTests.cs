@@ -18,12 +18,12 @@ public sealed class PendingLeaderTests
         {
             for (var request = 0; request < 5; request++)
             {
-                responses.Add(node.RequestAsync(ApiKey.Produce, Produce(TestCluster.Topic), version: 12));
+                responses.Add(node.RequestAsync(ApiKey.Produce, CreateProduceRequest(TestCluster.Topic), version: 12));
             }
         });
         Assert.Equal(
             [(ErrorCode.None, 0), (ErrorCode.None, 1), (ErrorCode.None, 2), (ErrorCode.None, 3), (ErrorCode.None, 4)],
-            (await Task.WhenAll(responses)).Select(Outcome));
+            (await Task.WhenAll(responses)).Select(GetProduceOutcome));
     }
 
     [Fact]
@@ -44,11 +44,11 @@ public sealed class PendingLeaderTests
         cluster.Controller.CreateTopic("elsewhere", partitions: 1, replicas: [2]);
         // To this broker 2 its replicas are those of broker 1, which has none of that topic.
         var handler = new ProduceHandler(cluster.Nodes[1].Context with { BrokerId = 2, Time = clock });
-        var response = handler.HandleAsync(TestNode.RequestOf(ApiKey.Produce, version: 12), Produce("elsewhere")).AsTask();
+        var response = handler.HandleAsync(TestNode.RequestOf(ApiKey.Produce, version: 12), CreateProduceRequest("elsewhere")).AsTask();
         clock.Advance(TimeSpan.FromMilliseconds(999));
         Assert.False(response.IsCompleted);
         clock.Advance(TimeSpan.FromMilliseconds(1));
-        Assert.Equal((ErrorCode.NotLeaderOrFollower, -1), Outcome((await response)!));
+        Assert.Equal((ErrorCode.NotLeaderOrFollower, -1), GetProduceOutcome((await response)!));
     }
 
     /// <param name="beforeItLeads">Done when broker 1 hears that it leads the topic, and before its replicas do.</param>
@@ -68,14 +68,14 @@ public sealed class PendingLeaderTests
         }
     });
 
-    private static ProduceRequest Produce(string topic) => new()
+    private static ProduceRequest CreateProduceRequest(string topic) => new()
     {
         Acks = 1,
         TimeoutMs = 30_000,
         TopicData = [new() { Name = topic, PartitionData = [new() { Records = new Records(Batches.Plain()) }] }],
     };
 
-    private static (ErrorCode Error, long BaseOffset) Outcome(IResponseMessage response)
+    private static (ErrorCode Error, long BaseOffset) GetProduceOutcome(IResponseMessage response)
     {
         var partition = ((ProduceResponse)response).Responses[0].PartitionResponses[0];
         return (partition.ErrorCode, partition.BaseOffset);

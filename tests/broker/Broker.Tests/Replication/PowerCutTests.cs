@@ -96,7 +96,7 @@ public sealed class PowerCutTests
         cluster.Controller.CreateTopic(ShareStates.Topic, 1, TestCluster.Ids);
         var topicId = Guid.NewGuid();
         var start = 0L;
-        await using (var shares = ShareCoordinatorOf(cluster.Nodes[1]))
+        await using (var shares = StartShareCoordinator(cluster.Nodes[1]))
         {
             var initialize = new InitializeShareGroupStateRequest { GroupId = "jobs", Topics = [new() { TopicId = topicId, Partitions = [new()] }] };
             await shares.RequestAsync<InitializeShareGroupStateResponse>(initialize, version: 0);
@@ -133,13 +133,13 @@ public sealed class PowerCutTests
         }
 
         await cluster.SyncedAsync(ShareStates);
-        await using var restarted = ShareCoordinatorOf(cluster.LeaderOf(ShareStates)!);
+        await using var restarted = StartShareCoordinator(cluster.LeaderOf(ShareStates)!);
         var read = new ReadShareGroupStateSummaryRequest { GroupId = "jobs", Topics = [new() { TopicId = topicId, Partitions = [new()] }] };
         var summary = await restarted.RequestAsync<ReadShareGroupStateSummaryResponse>(read, version: 0);
         Assert.InRange(summary.Results[0].Partitions[0].StartOffset, 1000, start);
     }
 
-    private static Coordinator ShareCoordinatorOf(TestNode node) => new(
+    private static Coordinator StartShareCoordinator(TestNode node) => new(
         node,
         ShareStates,
         () => new ShareCoordinator(new ShareSettings { PruneInterval = TimeSpan.FromMilliseconds(20) }),

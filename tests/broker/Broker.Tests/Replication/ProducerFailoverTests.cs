@@ -16,7 +16,7 @@ public sealed class ProducerFailoverTests
     [Fact]
     public async Task A_batch_behind_one_that_came_too_early_is_sent_away_like_it()
     {
-        await using var cluster = await NewLeaderAsync();
+        await using var cluster = await StartWithNewLeaderAsync();
         Assert.Equal(ErrorCode.NotLeaderOrFollower, await AppendAsync(cluster, sequence: 2));
         Assert.Equal(ErrorCode.None, await AppendAsync(cluster, sequence: 1));
         Assert.Equal(ErrorCode.None, await AppendAsync(cluster, sequence: 2));
@@ -27,7 +27,7 @@ public sealed class ProducerFailoverTests
     [Fact]
     public async Task The_second_batch_of_a_new_producer_does_not_come_before_the_first_that_came_too_early()
     {
-        await using var cluster = await NewLeaderAsync();
+        await using var cluster = await StartWithNewLeaderAsync();
         Assert.Equal(ErrorCode.NotLeaderOrFollower, await AppendAsync(cluster, sequence: 1, producer: 8));
         Assert.Equal(ErrorCode.None, await AppendAsync(cluster, sequence: 0, producer: 8));
         Assert.Equal(ErrorCode.None, await AppendAsync(cluster, sequence: 1, producer: 8));
@@ -39,7 +39,7 @@ public sealed class ProducerFailoverTests
     [Fact]
     public async Task A_batch_that_is_missing_for_good_is_notified()
     {
-        await using var cluster = await NewLeaderAsync();
+        await using var cluster = await StartWithNewLeaderAsync();
         _time.Advance(SentBehind);
         Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, await AppendAsync(cluster, sequence: 2));
         // Nor does sending it away put that off.
@@ -51,7 +51,7 @@ public sealed class ProducerFailoverTests
     [Trait("Set", "Full")]
     public async Task A_batch_behind_one_that_too_few_replicas_were_in_sync_for_is_sent_away_too()
     {
-        await using var cluster = await NewLeaderAsync();
+        await using var cluster = await StartWithNewLeaderAsync();
         _time.Advance(SentBehind);
         cluster.Controller.Fence(2);
         cluster.Controller.Fence(3);
@@ -76,7 +76,7 @@ public sealed class ProducerFailoverTests
     }
 
     /// <summary>Broker 1 leads again, by a clock that stands still; of the producer 7 there is the batch 0.</summary>
-    private async Task<TestCluster> NewLeaderAsync()
+    private async Task<TestCluster> StartWithNewLeaderAsync()
     {
         var cluster = TestCluster.Start(clockOfFirst: _time);
         await cluster.AppendAsync(Orders, Batches.Idempotent(7, 0, 0));

@@ -97,10 +97,10 @@ public sealed class RandomizedReplicationTests
                     Elect(partition);
                     break;
                 case 11:
-                    Do($"cut {node} and {(node % 3) + 1}", () => Cluster.Network.Cut(node, (node % 3) + 1));
+                    RunStep($"cut {node} and {(node % 3) + 1}", () => Cluster.Network.Cut(node, (node % 3) + 1));
                     break;
                 case 12:
-                    Do($"cut {node} from the controller", () => Cluster.Network.Cut(node, TestNetwork.Controller));
+                    RunStep($"cut {node} from the controller", () => Cluster.Network.Cut(node, TestNetwork.Controller));
                     break;
                 case 13:
                     Isolate(node);
@@ -114,10 +114,10 @@ public sealed class RandomizedReplicationTests
                     HoldAll(false);
                     break;
                 case 16:
-                    Do($"{node} hears nothing of the metadata", () => Cluster.Controller.Hold(node, true));
+                    RunStep($"{node} hears nothing of the metadata", () => Cluster.Controller.Hold(node, true));
                     break;
                 case 17:
-                    Do("all hear of the metadata", () => HoldAll(false));
+                    RunStep("all hear of the metadata", () => HoldAll(false));
                     break;
                 default:
                     await CrashOrStartAsync(node);
@@ -168,12 +168,12 @@ public sealed class RandomizedReplicationTests
         {
             if (_down is { } down)
             {
-                Do($"start {down}", () => Cluster.StartNode(down));
+                RunStep($"start {down}", () => Cluster.StartNode(down));
                 _down = null;
             }
         }
 
-        private void Do(string what, Action action)
+        private void RunStep(string what, Action action)
         {
             _done.Add(what);
             action();
@@ -202,20 +202,20 @@ public sealed class RandomizedReplicationTests
 
         private void Elect(TopicPartition partition)
         {
-            var candidates = Cluster.Controller.Find(partition).Isr.Where(IsThere).ToList();
+            var candidates = Cluster.Controller.Find(partition).Isr.Where(IsRunningAndUnfenced).ToList();
             if (candidates.Count > 0)
             {
                 var leader = candidates[_random.Next(candidates.Count)];
-                Do($"{leader} leads {partition}", () => Cluster.Controller.Elect(partition, leader));
+                RunStep($"{leader} leads {partition}", () => Cluster.Controller.Elect(partition, leader));
             }
         }
 
         private void Isolate(int node)
         {
             // Two that are away at once would be more than a single node.
-            if (_down is null && TestCluster.Ids.All(IsThere))
+            if (_down is null && TestCluster.Ids.All(IsRunningAndUnfenced))
             {
-                Do($"isolate {node}", () =>
+                RunStep($"isolate {node}", () =>
                 {
                     Cluster.Network.Isolate(node, [TestNetwork.Controller, .. TestCluster.Ids]);
                     Cluster.Controller.Hold(node, true);
@@ -224,10 +224,10 @@ public sealed class RandomizedReplicationTests
             }
         }
 
-        private void Repair() => Do("heal", () =>
+        private void Repair() => RunStep("heal", () =>
         {
             Cluster.Network.HealAll();
-            foreach (var node in Cluster.Nodes.Keys.Where(node => !IsThere(node)))
+            foreach (var node in Cluster.Nodes.Keys.Where(node => !IsRunningAndUnfenced(node)))
             {
                 Cluster.Controller.Hold(node, false);
                 Cluster.Controller.Unfence(node);
@@ -236,13 +236,13 @@ public sealed class RandomizedReplicationTests
 
         private void HoldAll(bool isHeld)
         {
-            foreach (var node in Cluster.Nodes.Keys.Where(IsThere))
+            foreach (var node in Cluster.Nodes.Keys.Where(IsRunningAndUnfenced))
             {
                 Cluster.Controller.Hold(node, isHeld);
             }
         }
 
-        private bool IsThere(int node) =>
+        private bool IsRunningAndUnfenced(int node) =>
             Cluster.Nodes.ContainsKey(node) && Cluster.Controller.Image.Brokers.TryGetValue(node, out BrokerRegistration? broker) && !broker.Fenced;
 
         private async Task CrashOrStartAsync(int node)
@@ -251,7 +251,7 @@ public sealed class RandomizedReplicationTests
             {
                 Start();
             }
-            else if (All.All(partition => Cluster.Controller.Find(partition).Isr.Any(member => member != node && IsThere(member))))
+            else if (All.All(partition => Cluster.Controller.Find(partition).Isr.Any(member => member != node && IsRunningAndUnfenced(member))))
             {
                 var losesPower = _random.Next(2) == 0;
                 _done.Add($"{(losesPower ? "power loss" : "kill")} of {node}");

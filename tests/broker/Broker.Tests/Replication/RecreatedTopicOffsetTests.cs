@@ -21,10 +21,10 @@ public sealed class RecreatedTopicOffsetTests
     public async Task They_are_none_of_the_new_topics_in_any_version()
     {
         await using var cluster = TestCluster.Start(partitions: 2);
-        await using var groups = await MadeAgainAsync(cluster);
+        await using var groups = await StartWithRecreatedTopicAsync(cluster);
         foreach (var version in Versions)
         {
-            var offsets = await FetchAsync(groups, IdOf(cluster, version), version, [0, 1]);
+            var offsets = await FetchAsync(groups, GetTopicId(cluster, version), version, [0, 1]);
             Assert.True(offsets is [(0, -1), (1, -1)], $"version {version}: {string.Join(' ', offsets)}");
         }
     }
@@ -34,16 +34,16 @@ public sealed class RecreatedTopicOffsetTests
     public async Task Who_asks_for_all_is_notified_of_those_of_the_new_topic_alone()
     {
         await using var cluster = TestCluster.Start(partitions: 2);
-        await using var groups = await MadeAgainAsync(cluster);
+        await using var groups = await StartWithRecreatedTopicAsync(cluster);
         await groups.CommitAsync(Group, Topic, 1, 3);
         foreach (var version in Versions.Where(version => version >= FirstWithAll))
         {
-            var offsets = await FetchAsync(groups, IdOf(cluster, version), version, partitions: null);
+            var offsets = await FetchAsync(groups, GetTopicId(cluster, version), version, partitions: null);
             Assert.True(offsets is [(1, 3)], $"version {version}: {string.Join(' ', offsets)}");
         }
     }
 
-    private static async Task<TestGroups> MadeAgainAsync(TestCluster cluster)
+    private static async Task<TestGroups> StartWithRecreatedTopicAsync(TestCluster cluster)
     {
         var groups = new TestGroups(cluster);
         await groups.CommitAsync(Group, Topic, 0, 7);
@@ -53,7 +53,7 @@ public sealed class RecreatedTopicOffsetTests
         return groups;
     }
 
-    private static Guid IdOf(TestCluster cluster, short version) => version >= FirstById ? cluster.Controller.Image.FindTopic(Topic)!.Id : Guid.Empty;
+    private static Guid GetTopicId(TestCluster cluster, short version) => version >= FirstById ? cluster.Controller.Image.FindTopic(Topic)!.Id : Guid.Empty;
 
     /// <param name="partitions">Null for all topics and partitions.</param>
     private static async Task<(int Partition, long Offset)[]> FetchAsync(TestGroups groups, Guid topicId, short version, List<int>? partitions)

@@ -17,7 +17,7 @@ public sealed class RecreatedTopicTests
         await cluster.AppendAsync(Orders, Batches.Plain(5));
         await cluster.SyncedAsync(Orders);
         await cluster.CrashAsync(1, losesPower: false);
-        cluster.Loaded = () => Remake(cluster);
+        cluster.Loaded = () => RecreateTopic(cluster);
         cluster.StartNode(1);
         cluster.Loaded = null;
         await cluster.AppendAsync(Orders, Batches.Plain(2));
@@ -62,7 +62,7 @@ public sealed class RecreatedTopicTests
         try
         {
             await waiting.Task.InTime();
-            Remake(cluster);
+            RecreateTopic(cluster);
             Assert.NotEqual(deleted, node.Find(Orders)?.Id.TopicId);
             await cluster.WhenAsync("the deleted topic has left", () => node.Host.Directory.Find(deleted, 0) is null);
         }
@@ -95,7 +95,7 @@ public sealed class RecreatedTopicTests
         Assert.Equal(0, cluster.Nodes[3].Find(Orders)!.Log.LogStartOffset);
     }
 
-    private static void Remake(TestCluster cluster)
+    private static void RecreateTopic(TestCluster cluster)
     {
         cluster.Controller.DeleteTopic(TestCluster.Topic);
         cluster.Controller.CreateTopic(TestCluster.Topic, 1, TestCluster.Ids);

@@ -26,7 +26,7 @@ public sealed class ReplicaMoveTests
 
         await cluster.SyncedAsync(Orders);
         var node = cluster.Nodes[broker];
-        var (from, to) = DirectoriesOf(node);
+        var (from, to) = GetMoveDirectories(node);
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, to));
         for (var batch = 0; batch < 20 || Path.GetDirectoryName(node.Find(Orders)!.Log.Folder) != to; batch++)
         {
@@ -64,7 +64,7 @@ public sealed class ReplicaMoveTests
         Assert.Equal(ErrorCode.None, await AppendAsync(Batches.Idempotent(7, 0, 0, transactional: true), AppendOrigin.Client, ofEnded));
         Assert.Equal(ErrorCode.None, await AppendAsync(Batches.Marker(7, 0, commit: true), AppendOrigin.Coordinator, Log.AnyTransaction));
         var ofNext = replica.Log.TransactionOf(7, 0).Entry;
-        var (_, to) = DirectoriesOf(node);
+        var (_, to) = GetMoveDirectories(node);
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, to));
         await cluster.WhenAsync("it has moved", () => Path.GetDirectoryName(replica.Log.Folder) == to);
         Assert.Equal(ErrorCode.InvalidTxnState, await AppendAsync(Batches.Idempotent(7, 0, 1, transactional: true), AppendOrigin.Client, ofEnded));
@@ -79,7 +79,7 @@ public sealed class ReplicaMoveTests
         var node = cluster.Nodes[1];
         var all = Enumerable.Range(0, partitions).Select(index => new TopicPartition(TestCluster.Topic, index)).ToList();
         await cluster.WhenAsync("broker 1 has its replicas", () => all.TrueForAll(partition => node.Find(partition)?.Leadership.Epoch >= 0));
-        var targets = all.ToDictionary(partition => partition, partition => DirectoriesOf(node, partition).To);
+        var targets = all.ToDictionary(partition => partition, partition => GetMoveDirectories(node, partition).To);
         Assert.All(all, partition => Assert.Equal(ErrorCode.None, node.Host.MoveReplica(partition, targets[partition])));
         var reported = 0;
         await Wait.UntilAsync(() =>
@@ -107,7 +107,7 @@ public sealed class ReplicaMoveTests
             await cluster.SyncedAsync(partition);
         }
 
-        var targets = all.ToDictionary(partition => partition, partition => DirectoriesOf(node, partition).To);
+        var targets = all.ToDictionary(partition => partition, partition => GetMoveDirectories(node, partition).To);
         bool IsThere(TopicPartition partition) => Path.GetDirectoryName(node.Find(partition)!.Log.Folder) == targets[partition];
         using var released = new ManualResetEventSlim();
         cluster.DiskOf(1).Fault = (operation, path) =>
@@ -149,7 +149,7 @@ public sealed class ReplicaMoveTests
 
         await cluster.SyncedAsync(Orders);
         var node = cluster.Nodes[1];
-        var (_, to) = DirectoriesOf(node);
+        var (_, to) = GetMoveDirectories(node);
         cluster.Controller.ConfigureBroker(1, "replica.alter.log.dirs.io.max.bytes.per.second", $"{bytesPerSecond}");
         // An image that comes later is known to the one who moves replicas before it is to a replica.
         cluster.Controller.Configure(TestCluster.Topic, "max.message.bytes", "4000");
@@ -205,7 +205,7 @@ public sealed class ReplicaMoveTests
         await using var cluster = TestCluster.Start(directories: 2);
         await cluster.SyncedAsync(Orders);
         var host = cluster.Nodes[1].Host;
-        var (from, to) = DirectoriesOf(cluster.Nodes[1]);
+        var (from, to) = GetMoveDirectories(cluster.Nodes[1]);
         Assert.Equal(ErrorCode.LogDirNotFound, host.MoveReplica(Orders, "/nowhere"));
         Assert.Equal(ErrorCode.LogDirNotFound, host.MoveReplica(Orders, ""));
         Assert.Equal(ErrorCode.ReplicaNotAvailable, host.MoveReplica(new TopicPartition("unknown", 0), to));
@@ -238,11 +238,11 @@ public sealed class ReplicaMoveTests
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
         var node = cluster.Nodes[1];
-        var (from, to) = DirectoriesOf(node);
+        var (from, to) = GetMoveDirectories(node);
         // Without the controller it goes on to where it would have to promise.
         cluster.Network.Cut(1, TestNetwork.Controller);
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, to));
-        await CopiedAsync(node);
+        await WaitForCopyAsync(node);
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, from));
         await cluster.WhenAsync(
             "nothing is left of it",
@@ -265,7 +265,7 @@ public sealed class ReplicaMoveTests
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
         var node = cluster.Nodes[1];
-        var (from, to) = DirectoriesOf(node);
+        var (from, to) = GetMoveDirectories(node);
         cluster.DiskOf(1).Fault = (operation, path) =>
         {
             if (operation == DiskOperation.Move && path.StartsWith(to + Path.DirectorySeparatorChar, StringComparison.Ordinal)
@@ -295,10 +295,10 @@ public sealed class ReplicaMoveTests
         }
 
         await cluster.SyncedAsync(Orders);
-        var (_, to) = DirectoriesOf(cluster.Nodes[1]);
+        var (_, to) = GetMoveDirectories(cluster.Nodes[1]);
         cluster.Network.Cut(1, TestNetwork.Controller);
         Assert.Equal(ErrorCode.None, cluster.Nodes[1].Host.MoveReplica(Orders, to));
-        await CopiedAsync(cluster.Nodes[1]);
+        await WaitForCopyAsync(cluster.Nodes[1]);
         await cluster.CrashAsync(1, losesPower: true);
         cluster.Controller.Fence(1);
         cluster.Network.HealAll();
@@ -324,8 +324,8 @@ public sealed class ReplicaMoveTests
         await cluster.SyncedAsync(Orders);
         var node = cluster.Nodes[1];
         cluster.Network.Cut(1, TestNetwork.Controller);
-        Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, DirectoriesOf(node).To));
-        await CopiedAsync(node);
+        Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, GetMoveDirectories(node).To));
+        await WaitForCopyAsync(node);
         cluster.Network.HealAll();
         cluster.Controller.DeleteTopic(TestCluster.Topic);
         await cluster.WhenAsync(
@@ -385,19 +385,19 @@ public sealed class ReplicaMoveTests
     private static async Task MovedAsync(TestCluster cluster, int broker)
     {
         var node = cluster.Nodes[broker];
-        var (_, to) = DirectoriesOf(node);
+        var (_, to) = GetMoveDirectories(node);
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, to));
         await cluster.WhenAsync(
             "it has moved", () => Path.GetDirectoryName(node.Find(Orders)!.Log.Folder) == to, () => cluster.Describe(Orders));
     }
 
-    private static Task CopiedAsync(TestNode node) => Wait.WhenAsync(
+    private static Task WaitForCopyAsync(TestNode node) => Wait.WhenAsync(
         node.Host.NextChange,
         () => node.Host.LogDirectories.Receiving(Orders) is { } directory
             && directory.Futures.TryGetValue(Orders, out var copy) && copy.LogEndOffset == node.Find(Orders)!.Log.LogEndOffset);
 
     /// <summary>The directory that holds the partition, and the other one.</summary>
-    private static (string From, string To) DirectoriesOf(TestNode node, TopicPartition? partition = null)
+    private static (string From, string To) GetMoveDirectories(TestNode node, TopicPartition? partition = null)
     {
         var from = Path.GetDirectoryName(node.Find(partition ?? Orders)!.Log.Folder)!;
         return (from, from == TestNode.PathOf(1) ? TestNode.PathOf(2) : TestNode.PathOf(1));

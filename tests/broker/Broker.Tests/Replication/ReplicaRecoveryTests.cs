@@ -30,7 +30,7 @@ public sealed class ReplicaRecoveryTests
         await node.StopActorsAsync();
         cluster.Network.Isolate(2, [1, 3]);
         using var system = ActorSystem.Create("recovery", TestNode.AkkaWith(typeof(ScriptedJournal)));
-        node.NodeOutput.Hear(system);
+        node.NodeOutput.SubscribeTo(system);
         var actor = system.ActorOf(ReplicaActor.Props(node.Host, id));
 
         var registration = cluster.Controller.Find(Orders) with { Leader = -1, LeaderEpoch = 7 };
@@ -115,7 +115,7 @@ public sealed class ReplicaRecoveryTests
         disk.SetContent(segment, disk.Content(segment)[..Batches.Plain(2).Length]);
         cluster.Network.Isolate(2, [1, 3]);
 
-        var replica = await RoleAsync(cluster.StartNode(2));
+        var replica = await WaitForRoleAsync(cluster.StartNode(2));
 
         Assert.Equal<EpochStart>([new(0, 0)], replica.History.Epochs.Starts);
         cluster.Network.HealAll();
@@ -146,10 +146,10 @@ public sealed class ReplicaRecoveryTests
             foreach (var node in cluster.Nodes.Values)
             {
                 // A follower may move its start meanwhile: compare only while the files stand still.
-                var replica = await RoleAsync(node);
-                var files = ReplicaFactJournal.HeadOf(replica.Log);
+                var replica = await WaitForRoleAsync(node);
+                var files = ReplicaFactJournal.GetCurrentHistory(replica.Log);
                 var state = replica.History;
-                if (files == ReplicaFactJournal.HeadOf(replica.Log))
+                if (files == ReplicaFactJournal.GetCurrentHistory(replica.Log))
                 {
                     Assert.Equal(files.LogStartOffset, state.LogStartOffset);
                     Assert.Equal<EpochStart>(files.Epochs.Starts, state.Epochs.Starts);
@@ -164,7 +164,7 @@ public sealed class ReplicaRecoveryTests
     {
         await cluster.SyncedAsync(Orders);
         cluster.Controller.Elect(Orders, id);
-        await RoleAsync(cluster.Nodes[id], replica => replica.Leadership.Epoch == cluster.Controller.Find(Orders).LeaderEpoch);
+        await WaitForRoleAsync(cluster.Nodes[id], replica => replica.Leadership.Epoch == cluster.Controller.Find(Orders).LeaderEpoch);
     }
 
     private static async Task RestartNodeAsync(TestCluster cluster, int id)
@@ -177,11 +177,11 @@ public sealed class ReplicaRecoveryTests
     {
         var before = node.Find(Orders)!;
         before.Actor.Tell(Kill.Instance, ActorRefs.NoSender);
-        return RoleAsync(node, replica => replica != before);
+        return WaitForRoleAsync(node, replica => replica != before);
     }
 
     /// <summary>The node's replica, when it has a role.</summary>
-    private static async Task<Replica> RoleAsync(TestNode node, Func<Replica, bool>? isExpected = null) =>
+    private static async Task<Replica> WaitForRoleAsync(TestNode node, Func<Replica, bool>? isExpected = null) =>
         (await Wait.WhenAsync(
             node.Host.NextChange,
             () => Task.FromResult(node.Find(Orders)),

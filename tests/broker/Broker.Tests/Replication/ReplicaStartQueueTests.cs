@@ -19,20 +19,20 @@ public sealed class ReplicaStartQueueTests
     public void The_first_begin_at_once_and_the_others_in_turn_as_those_before_them_have_begun()
     {
         Add(0, 1, 2, 3);
-        Assert.Equal([0, 1], Next());
-        Assert.Empty(Next());
+        Assert.Equal([0, 1], TakeNextPartitions());
+        Assert.Empty(TakeNextPartitions());
         _startQueue.End(Id(1));
-        Assert.Equal([2], Next());
+        Assert.Equal([2], TakeNextPartitions());
         _startQueue.End(Id(0));
         _startQueue.End(Id(2));
-        Assert.Equal([3], Next());
+        Assert.Equal([3], TakeNextPartitions());
     }
 
     [Fact]
     public void A_replica_is_found_with_how_far_it_has_come_until_it_has_begun()
     {
         Add(0, 1, 2);
-        Next();
+        TakeNextPartitions();
         Assert.Equal(StartStage.MakesLog, _startQueue.Find(Id(0))!.Stage);
         Assert.Equal(StartStage.Waits, _startQueue.Find(Id(2))!.Stage);
         Assert.Equal(Id(0), _startQueue.End(Id(0))!.Id);
@@ -44,13 +44,13 @@ public sealed class ReplicaStartQueueTests
     public void A_waiting_replica_that_is_withdrawn_does_not_begin_and_may_be_added_again()
     {
         Add(0, 1, 2, 3);
-        Next();
+        TakeNextPartitions();
         _startQueue.End(Id(2));
         Add(2);
         _startQueue.End(Id(0));
         _startQueue.End(Id(1));
-        Assert.Equal([3, 2], Next());
-        Assert.Empty(Next());
+        Assert.Equal([3, 2], TakeNextPartitions());
+        Assert.Empty(TakeNextPartitions());
     }
 
     [Fact]
@@ -58,7 +58,7 @@ public sealed class ReplicaStartQueueTests
     {
         Add(0, 1, 2, 3);
         var begun = new List<int>();
-        foreach (var next in _startQueue.Next())
+        foreach (var next in _startQueue.DequeueStartable())
         {
             begun.Add(next.Id.Partition);
             if (next.Id.Partition == 0)
@@ -74,11 +74,11 @@ public sealed class ReplicaStartQueueTests
     public void A_replica_that_never_begins_does_not_keep_the_others_from_it_for_ever()
     {
         Add(0, 1, 2);
-        Next();
+        TakeNextPartitions();
         _time.Advance(StartTimeout);
-        Assert.Empty(Next());
+        Assert.Empty(TakeNextPartitions());
         _time.Advance(TimeSpan.FromMilliseconds(1));
-        Assert.Equal([2], Next());
+        Assert.Equal([2], TakeNextPartitions());
         Assert.Equal(StartStage.MakesLog, _startQueue.Find(Id(0))!.Stage);
     }
 
@@ -110,5 +110,5 @@ public sealed class ReplicaStartQueueTests
         }
     }
 
-    private List<int> Next() => [.. _startQueue.Next().Select(beginning => beginning.Id.Partition)];
+    private List<int> TakeNextPartitions() => [.. _startQueue.DequeueStartable().Select(beginning => beginning.Id.Partition)];
 }

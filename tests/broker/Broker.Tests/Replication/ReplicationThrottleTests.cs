@@ -19,7 +19,7 @@ public sealed class ReplicationThrottleTests
     public async Task A_leader_holds_back_who_is_not_in_sync_and_nobody_else()
     {
         await using var cluster = Start();
-        await LimitAsync(cluster, "leader", 1, 1);
+        await SetThrottleAsync(cluster, "leader", 1, 1);
         await FillAsync(cluster);
         await cluster.WhenAsync("the quota is exceeded", () => cluster.Nodes[1].Host.LeaderThrottle.Quota.IsExceeded);
         cluster.Network.Cut(1, 3);
@@ -27,14 +27,14 @@ public sealed class ReplicationThrottleTests
         // Acknowledged by broker 2, which is not held up.
         await FillAsync(cluster);
         Assert.DoesNotContain(3, cluster.Controller.Find(Throttled).Isr);
-        var before = EndOn(cluster, 3, Throttled);
+        var before = GetLogEndOffset(cluster, 3, Throttled);
         cluster.Controller.Unfence(3);
         cluster.Network.HealAll();
         await cluster.SyncedAsync(Free);
-        Assert.Equal(before, EndOn(cluster, 3, Throttled));
-        Assert.True(EndOn(cluster, 2, Throttled) > before);
+        Assert.Equal(before, GetLogEndOffset(cluster, 3, Throttled));
+        Assert.True(GetLogEndOffset(cluster, 2, Throttled) > before);
 
-        await LimitAsync(cluster, "leader", 1, 1_000_000_000);
+        await SetThrottleAsync(cluster, "leader", 1, 1_000_000_000);
         await cluster.SyncedAsync(Throttled);
     }
 
@@ -42,7 +42,7 @@ public sealed class ReplicationThrottleTests
     public async Task A_follower_that_is_behind_leaves_throttled_partitions_out_and_no_others()
     {
         await using var cluster = Start();
-        await LimitAsync(cluster, "follower", 3, 1);
+        await SetThrottleAsync(cluster, "follower", 3, 1);
         await FillAsync(cluster);
         await cluster.WhenAsync("the quota is exceeded", () => cluster.Nodes[3].Host.FollowerThrottle.Quota.IsExceeded);
         cluster.Network.Cut(1, 3);
@@ -51,9 +51,9 @@ public sealed class ReplicationThrottleTests
         cluster.Controller.Unfence(3);
         cluster.Network.HealAll();
         await cluster.SyncedAsync(Free);
-        Assert.True(EndOn(cluster, 3, Throttled) < EndOn(cluster, 1, Throttled));
+        Assert.True(GetLogEndOffset(cluster, 3, Throttled) < GetLogEndOffset(cluster, 1, Throttled));
 
-        await LimitAsync(cluster, "follower", 3, 1_000_000_000);
+        await SetThrottleAsync(cluster, "follower", 3, 1_000_000_000);
         await cluster.SyncedAsync(Throttled);
     }
 
@@ -62,7 +62,7 @@ public sealed class ReplicationThrottleTests
     public async Task A_new_leader_is_followed_at_once_by_who_is_in_sync()
     {
         await using var cluster = Start(partitions: 1);
-        await LimitAsync(cluster, "follower", 1, 1);
+        await SetThrottleAsync(cluster, "follower", 1, 1);
         cluster.Controller.Elect(Throttled, 2);
         await cluster.AppendAsync(Throttled, Batch());
         await cluster.SyncedAsync(Throttled);
@@ -86,7 +86,7 @@ public sealed class ReplicationThrottleTests
         await cluster.CrashAsync(3, losesPower: false);
         cluster.Controller.Fence(3);
         await FillAsync(cluster);
-        await LimitAsync(cluster, side, limited, BytesPerSecond);
+        await SetThrottleAsync(cluster, side, limited, BytesPerSecond);
         if (limited == 3)
         {
             cluster.Clocks[3] = clock;
@@ -105,7 +105,7 @@ public sealed class ReplicationThrottleTests
             var fetched = BatchBytes * (cluster.Nodes[3].Find(Throttled)?.Log.LogEndOffset ?? 0);
             Assert.InRange(fetched, 0, (BytesPerSecond * Math.Max(1, passed.TotalSeconds)) + BatchBytes);
             clock.Advance(TimeSpan.FromMilliseconds(200));
-            return fetched == BatchBytes * EndOn(cluster, 1, Throttled);
+            return fetched == BatchBytes * GetLogEndOffset(cluster, 1, Throttled);
         });
         await cluster.SyncedAsync(Throttled);
     }
@@ -115,7 +115,7 @@ public sealed class ReplicationThrottleTests
         partitions, clockOfFirst: clockOfFirst, settings: [("replication.quota.window.num", "10000"), ("replica.fetch.max.bytes", "1000")]);
 
     /// <summary>Returns when the running brokers know the limit.</summary>
-    private static async Task LimitAsync(TestCluster cluster, string side, int broker, int bytesPerSecond)
+    private static async Task SetThrottleAsync(TestCluster cluster, string side, int broker, int bytesPerSecond)
     {
         cluster.Controller.Configure(TestCluster.Topic, $"{side}.replication.throttled.replicas", $"0:{broker}");
         cluster.Controller.ConfigureBroker(broker, $"{side}.replication.throttled.rate", $"{bytesPerSecond}");
@@ -140,5 +140,5 @@ public sealed class ReplicationThrottleTests
 
     private static byte[] Batch() => Batches.Plain(valueBytes: 700);
 
-    private static long EndOn(TestCluster cluster, int node, TopicPartition partition) => cluster.Nodes[node].Find(partition)!.Log.LogEndOffset;
+    private static long GetLogEndOffset(TestCluster cluster, int node, TopicPartition partition) => cluster.Nodes[node].Find(partition)!.Log.LogEndOffset;
 }

@@ -46,7 +46,7 @@ public sealed class TakeoverWaitTests
         await using var cluster = TestCluster.Start();
         var peer = new StartingBroker(TimeSpan.FromSeconds(1), responds: false) { Failure = () => new IOException("The connection timed out.") };
         await ElectEmptyAsync(cluster, peer);
-        await cluster.WhenAsync("broker 1 leads", () => Leads(cluster));
+        await cluster.WhenAsync("broker 1 leads", () => IsFirstBrokerLeader(cluster));
         Assert.Equal(1, peer.Requests);
     }
 
@@ -69,21 +69,21 @@ public sealed class TakeoverWaitTests
         await using var cluster = TestCluster.Start();
         var peer = new StartingBroker(TimeSpan.FromMinutes(4), responds: true);
         await ElectEmptyAsync(cluster, peer);
-        await cluster.WhenAsync("broker 1 leads", () => Leads(cluster));
+        await cluster.WhenAsync("broker 1 leads", () => IsFirstBrokerLeader(cluster));
         Assert.InRange(peer.Requests, 3, 4);
     }
 
     private static async Task AssertRecordSurvivesAsync(TestCluster cluster, StartingBroker peer)
     {
         await ElectEmptyAsync(cluster, peer);
-        await cluster.WhenAsync("broker 1 has waited for minutes, or leads", () => peer.Requests >= 3 || Leads(cluster));
+        await cluster.WhenAsync("broker 1 has waited for minutes, or leads", () => peer.Requests >= 3 || IsFirstBrokerLeader(cluster));
         cluster.StartNode(2);
         cluster.StartNode(3);
         await cluster.SyncedAsync(Orders);
         Assert.All(cluster.Nodes.Values, node => Assert.Equal(1, node.Find(Orders)!.Log.LogEndOffset));
     }
 
-    private static bool Leads(TestCluster cluster) => cluster.Nodes[1].Find(Orders) is { Leadership.IsLeader: true };
+    private static bool IsFirstBrokerLeader(TestCluster cluster) => cluster.Nodes[1].Find(Orders) is { Leadership.IsLeader: true };
 
     private static async Task ElectEmptyAsync(TestCluster cluster, StartingBroker peer)
     {

@@ -22,7 +22,7 @@ internal sealed class Faults
         _cluster = cluster;
         _changesVoters = changesVoters;
         _random = cluster.Random;
-        Next();
+        ScheduleNextFault();
     }
 
     public void Stop()
@@ -40,16 +40,16 @@ internal sealed class Faults
         }
     }
 
-    private void Next() => _cluster.Clock.After(1 + _random.Next(MaxPauseMs), () =>
+    private void ScheduleNextFault() => _cluster.Clock.After(1 + _random.Next(MaxPauseMs), () =>
     {
         if (!_stopped)
         {
-            Inflict();
-            Next();
+            InjectFault();
+            ScheduleNextFault();
         }
     });
 
-    private void Inflict()
+    private void InjectFault()
     {
         if (_badDisks.Count > 0 && _random.Next(4) == 0)
         {
@@ -93,10 +93,10 @@ internal sealed class Faults
                 _cluster.Nodes.FirstOrDefault(simulatedNode => simulatedNode.Leads)?.Do(machine => machine.ResignLeadership(_cluster.Clock.NowMs));
                 break;
             case 11 or 12:
-                Up().ForEach(simulatedNode => simulatedNode.WriteSnapshot());
+                PickRunningNodes().ForEach(simulatedNode => simulatedNode.WriteSnapshot());
                 break;
             case 13:
-                Up().ForEach(simulatedNode => simulatedNode.Retain());
+                PickRunningNodes().ForEach(simulatedNode => simulatedNode.Retain());
                 break;
             default:
                 ChangeVoters(node.Id);
@@ -105,7 +105,7 @@ internal sealed class Faults
     }
 
     /// <summary>Most running nodes, so that a leader's log often starts above the offset that followers need.</summary>
-    private List<SimulatedNode> Up() => [.. _cluster.Nodes.Where(node => node.Machine is not null && _random.Next(4) > 0)];
+    private List<SimulatedNode> PickRunningNodes() => [.. _cluster.Nodes.Where(node => node.Machine is not null && _random.Next(4) > 0)];
 
     private static void CrashOrStart(SimulatedNode node)
     {

@@ -64,7 +64,7 @@ internal sealed class AtMostOneVotePerEpoch : Invariant
 {
     private readonly Dictionary<(ReplicaKey Voter, int Epoch), ReplicaKey> _votes = [];
 
-    public void Voted(ReplicaKey voter, VoteRequest.PartitionData request)
+    public void RecordVote(ReplicaKey voter, VoteRequest.PartitionData request)
     {
         var candidate = new ReplicaKey(request.ReplicaId, request.ReplicaDirectoryId);
         Require(_votes.TryAdd((voter, request.ReplicaEpoch), candidate) || _votes[(voter, request.ReplicaEpoch)] == candidate,

@@ -60,7 +60,7 @@ public sealed class QuorumSimulationTests(ITestOutputHelper output)
             }
             catch (Exception failure) when (failure is not Xunit.Sdk.XunitException)
             {
-                Assert.Fail($"Seed {seed}: {failure.Message}\n{TraceOf(scenario(seed))}\n{failure.StackTrace}");
+                Assert.Fail($"Seed {seed}: {failure.Message}\n{RerunWithTrace(scenario(seed))}\n{failure.StackTrace}");
             }
 
             steps += run.Cluster.Steps;
@@ -73,7 +73,7 @@ public sealed class QuorumSimulationTests(ITestOutputHelper output)
         Assert.True(only is not null || snapshots > 0, "no replica ever needed a snapshot");
     }
 
-    private static string TraceOf(Scenario scenario)
+    private static string RerunWithTrace(Scenario scenario)
     {
         List<string> trace = [];
         var violation = Record.Exception(() => scenario.Run(trace));
@@ -98,10 +98,10 @@ public sealed class QuorumSimulationTests(ITestOutputHelper output)
             }
 
             Cluster.Run(Cluster.Clock.NowMs + HealWithinMs);
-            EveryoneHasEverything();
+            CheckAllNodesCaughtUp();
         }
 
-        private void EveryoneHasEverything()
+        private void CheckAllNodesCaughtUp()
         {
             foreach (var node in Cluster.Nodes)
             {

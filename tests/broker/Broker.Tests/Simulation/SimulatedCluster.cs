@@ -97,7 +97,7 @@ internal sealed class SimulatedCluster
     {
         if (send.Request is VoteRequest { Topics: [{ Partitions: [{ PreVote: false } asked] }] })
         {
-            _votes.Voted(node.Identity.Key, asked);
+            _votes.RecordVote(node.Identity.Key, asked);
         }
     }
 
@@ -105,7 +105,7 @@ internal sealed class SimulatedCluster
     {
         var incarnation = from.Incarnation;
         _pending.Add((from.Id, incarnation, send.Token));
-        Clock.After(Settings.RequestTimeoutMs, () => End(from, incarnation, send, null));
+        Clock.After(Settings.RequestTimeoutMs, () => CompleteRequest(from, incarnation, send, null));
         var to = Nodes[send.To.Port - 1];
         Network.Carry(from.Id, to.Id, () =>
         {
@@ -117,7 +117,7 @@ internal sealed class SimulatedCluster
             }
             else
             {
-                Network.Carry(to.Id, from.Id, () => Reject(from, incarnation, send.To));
+                Network.Carry(to.Id, from.Id, () => ReportPeerDown(from, incarnation, send.To));
             }
         });
     }
@@ -135,15 +135,15 @@ internal sealed class SimulatedCluster
             if (response is VoteResponse { Topics: [{ Partitions: [{ VoteGranted: true }] }] }
                 && request.Sent.Request is VoteRequest { Topics: [{ Partitions: [{ PreVote: false } vote] }] })
             {
-                _votes.Voted(by.Identity.Key, vote);
+                _votes.RecordVote(by.Identity.Key, vote);
             }
 
-            Network.Carry(by.Id, request.From.Id, () => End(request.From, request.Incarnation, request.Sent, response));
+            Network.Carry(by.Id, request.From.Id, () => CompleteRequest(request.From, request.Incarnation, request.Sent, response));
         }
     }
 
     /// <summary>Records the newly committed batches, and acknowledges the client's appends among them.</summary>
-    public void Committed(SimulatedNode node)
+    public void OnHighWatermarkMoved(SimulatedNode node)
     {
         var machine = node.Machine!;
         for (var i = CommittedBatches.Count; i < node.Disk.Log.Count && node.Disk.Log[i].EndOffset <= machine.HighWatermark; i++)
@@ -167,7 +167,7 @@ internal sealed class SimulatedCluster
         }
     }
 
-    public void AddVoter(int id, SimulatedNode at) => Administrate(at, new AddRaftVoterRequest
+    public void AddVoter(int id, SimulatedNode at) => SendAdminRequest(at, new AddRaftVoterRequest
     {
         ClusterId = "simulated",
         TimeoutMs = 2000,
@@ -176,21 +176,21 @@ internal sealed class SimulatedCluster
         Listeners = [new() { Name = "QUORUM", Host = $"node-{id}", Port = (ushort)id }],
     });
 
-    public void RemoveVoter(int id, SimulatedNode at) => Administrate(at, new RemoveRaftVoterRequest
+    public void RemoveVoter(int id, SimulatedNode at) => SendAdminRequest(at, new RemoveRaftVoterRequest
     {
         ClusterId = "simulated",
         VoterId = id,
         VoterDirectoryId = SimulatedNode.IdentityOf(id).Key.DirectoryId,
     });
 
-    private void Administrate(SimulatedNode at, IRequestMessage request)
+    private void SendAdminRequest(SimulatedNode at, IRequestMessage request)
     {
         Trace($"{at} is asked: {request.GetType().Name} {(request as AddRaftVoterRequest)?.VoterId ?? (request as RemoveRaftVoterRequest)?.VoterId}");
         at.Do(machine => machine.Receive(++_administratorRequests, request, Clock.NowMs));
     }
 
     /// <summary>Reports a refused connection. The report may reach the sender after the peer has restarted.</summary>
-    private void Reject(SimulatedNode from, int incarnation, QuorumPeer peer)
+    private void ReportPeerDown(SimulatedNode from, int incarnation, QuorumPeer peer)
     {
         if (from.Incarnation == incarnation && from.Machine is not null)
         {
@@ -198,7 +198,7 @@ internal sealed class SimulatedCluster
         }
     }
 
-    private void End(SimulatedNode from, int incarnation, QuorumOutput.Send send, IResponseMessage? response)
+    private void CompleteRequest(SimulatedNode from, int incarnation, QuorumOutput.Send send, IResponseMessage? response)
     {
         // A request ends once: with its first response, or without one.
         if (_pending.Remove((from.Id, incarnation, send.Token)) && from.Incarnation == incarnation && from.Machine is not null)

@@ -61,10 +61,10 @@ internal sealed class SimulatedNode
         _part = null;
         _nextTickMs = long.MaxValue;
         Disk.Restore();
-        var outline = Outline();
+        var outline = BuildLogOutline();
         outline.Require(Disk.Extent);
         Disk.Extent = outline.ExtentOf(Identity.Key);
-        Replace(Disk.NewestSnapshot);
+        ReplaceImage(Disk.NewestSnapshot);
         Machine = new QuorumMachine(
             Identity, _cluster.Settings, outline, Disk.DurableElection, _cluster.Bootstrap, new Random(_cluster.Random.Next()), _cluster.Clock.NowMs);
         _cluster.Trace($"{this} starts, epoch {Machine.Epoch}, end {outline.EndOffset}, voters {outline.Voters}");
@@ -98,7 +98,7 @@ internal sealed class SimulatedNode
         if (decided.Count > 0 && decided[^1].EndOffset > (Disk.NewestSnapshot?.Id.EndOffset ?? 0))
         {
             var snapshot = SimulatedSnapshot.Of(decided, Machine!.Log.VotersAt(decided[^1].EndOffset - 1));
-            Later(_cluster.Random.Next(DiskMs + 1), () =>
+            Schedule(_cluster.Random.Next(DiskMs + 1), () =>
             {
                 _cluster.Trace($"{this} wrote a snapshot up to {snapshot.Id.EndOffset}");
                 Disk.Freeze(snapshot);
@@ -135,7 +135,7 @@ internal sealed class SimulatedNode
         if (deadline < _nextTickMs)
         {
             _nextTickMs = deadline;
-            Later(deadline - _cluster.Clock.NowMs, () =>
+            Schedule(deadline - _cluster.Clock.NowMs, () =>
             {
                 if (_nextTickMs <= _cluster.Clock.NowMs)
                 {
@@ -178,13 +178,13 @@ internal sealed class SimulatedNode
                 _part = null;
                 break;
             case QuorumOutput.FreezeSnapshot:
-                Freeze();
+                FreezeFetchedSnapshot();
                 break;
             case QuorumOutput.ReplaceLog replace:
                 _cluster.Trace($"{this} goes on from the snapshot up to {replace.Snapshot.EndOffset}");
                 SnapshotsTaken++;
                 Disk.ResetTo(Disk.Find(replace.Snapshot)!);
-                Replace(Disk.NewestSnapshot);
+                ReplaceImage(Disk.NewestSnapshot);
                 break;
             case QuorumOutput.Append append:
                 Disk.Append(append.Batches);
@@ -199,7 +199,7 @@ internal sealed class SimulatedNode
             case QuorumOutput.HighWatermarkMoved moved:
                 _cluster.Trace($"{this} high watermark {moved.Offset}");
                 Image.AddRange(Disk.Log.Skip(Image.Count).TakeWhile(batch => batch.EndOffset <= moved.Offset));
-                _cluster.Committed(this);
+                _cluster.OnHighWatermarkMoved(this);
                 break;
             case QuorumOutput.BecameLeader or QuorumOutput.LostLeadership:
                 _cluster.Trace($"{this} {output.GetType().Name}");
@@ -209,7 +209,7 @@ internal sealed class SimulatedNode
         }
     }
 
-    private LogOutline Outline()
+    private LogOutline BuildLogOutline()
     {
         var outline = new LogOutline(_configured);
         if (Disk.NewestSnapshot is { } newest)
@@ -231,18 +231,18 @@ internal sealed class SimulatedNode
         return outline;
     }
 
-    private void Replace(SimulatedSnapshot? snapshot)
+    private void ReplaceImage(SimulatedSnapshot? snapshot)
     {
         Image = [.. snapshot?.Batches ?? []];
         Images++;
     }
 
     /// <summary>Durable at one moment, and known to be so at a later one: a crash may come between.</summary>
-    private void Freeze()
+    private void FreezeFetchedSnapshot()
     {
         var (id, bytes) = _part!.Value;
         _part = null;
-        Later(_cluster.Random.Next(DiskMs + 1), () =>
+        Schedule(_cluster.Random.Next(DiskMs + 1), () =>
         {
             if (SimulatedSnapshot.TryParse(id, [.. bytes]) is not { } snapshot)
             {
@@ -250,7 +250,7 @@ internal sealed class SimulatedNode
             }
 
             Disk.Freeze(snapshot);
-            Later(_cluster.Random.Next(DiskMs + 1), () => Do(machine => machine.SnapshotFrozen(id, snapshot.Voters, _cluster.Clock.NowMs)));
+            Schedule(_cluster.Random.Next(DiskMs + 1), () => Do(machine => machine.SnapshotFrozen(id, snapshot.Voters, _cluster.Clock.NowMs)));
         });
     }
 
@@ -268,7 +268,7 @@ internal sealed class SimulatedNode
         var count = Disk.Log.Count;
         var end = log.EndOffset;
         var extent = log.ExtentOf(Identity.Key);
-        Later(_cluster.Random.Next(DiskMs + 1), () =>
+        Schedule(_cluster.Random.Next(DiskMs + 1), () =>
         {
             _isSyncing = false;
             Disk.Synced(diskGeneration, count);
@@ -287,7 +287,7 @@ internal sealed class SimulatedNode
         _isWritingElection = true;
         _electionToWrite = null;
         Disk.ElectionWriteBegan(write.State);
-        Later(_cluster.Random.Next(DiskMs + 1), () =>
+        Schedule(_cluster.Random.Next(DiskMs + 1), () =>
         {
             _isWritingElection = false;
             Disk.ElectionWritten(write.State);
@@ -296,7 +296,7 @@ internal sealed class SimulatedNode
     }
 
     /// <summary>Runs the action after a delay, unless the node has crashed by then.</summary>
-    private void Later(long delayMs, Action action)
+    private void Schedule(long delayMs, Action action)
     {
         var incarnation = Incarnation;
         _cluster.Clock.After(delayMs, () =>

@@ -36,8 +36,8 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     [Fact]
     public void The_log_with_the_largest_part_of_new_records_comes_first()
     {
-        var much = Log("much");
-        var little = Log("little");
+        var much = OpenLog("much");
+        var little = OpenLog("little");
         Write(much, 10);
         Write(little, 10);
         Assert.True(_cleaner.CleanNext());
@@ -54,7 +54,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     [Fact]
     public void A_log_waits_until_its_dirty_ratio_is_reached_or_its_records_are_old()
     {
-        var log = Log("orders", Compacted with { MaxCompactionLagMs = 10_000 });
+        var log = OpenLog("orders", Compacted with { MaxCompactionLagMs = 10_000 });
         Write(log, 100, sameKey: false);
         Assert.True(_cleaner.CleanNext());
         Write(log, 50, sameKey: false);
@@ -67,14 +67,14 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     [Fact]
     public void Logs_that_only_expire_are_left_alone()
     {
-        Write(Log("orders", new LogSettings()), 100);
+        Write(OpenLog("orders", new LogSettings()), 100);
         Assert.False(_cleaner.CleanNext());
     }
 
     [Fact]
     public void The_next_start_goes_on_where_compaction_was()
     {
-        Write(Log("orders"), 100);
+        Write(OpenLog("orders"), 100);
         Assert.True(_cleaner.CleanNext());
         var checkpoint = _disk.Content(System.IO.Path.Combine(Path, "cleaner-offset-checkpoint"));
         Assert.Contains("orders 0 100", Encoding.ASCII.GetString(checkpoint), StringComparison.Ordinal);
@@ -87,10 +87,10 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     [Fact]
     public void A_log_made_again_under_a_name_is_compacted_from_its_start()
     {
-        Write(Log("orders"), 100);
+        Write(OpenLog("orders"), 100);
         Assert.True(_cleaner.CleanNext());
         _directory.DeleteLog(new TopicPartition("orders", 0));
-        var again = Log("orders");
+        var again = OpenLog("orders");
         Write(again, 200);
         Assert.Equal(0, again.CleanedOffset);
         _directory.Dispose();
@@ -102,26 +102,26 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     [Fact]
     public void What_takes_the_place_of_damaged_records_is_compacted_though_they_were()
     {
-        var log = Log("orders");
+        var log = OpenLog("orders");
         Write(log, 100);
         Assert.True(_cleaner.CleanNext());
         _directory.Dispose();
         _disk.CorruptByte(LogFiles.Path(log.Folder, 0, LogFiles.LogSuffix), 70);
         _directory = Open();
         _directory.LoadLogs(_ => Compacted, threads: 1);
-        log = Log("orders");
+        log = OpenLog("orders");
         Assert.Equal(0, log.LogEndOffset);
         Write(log, 200);
         _directory.Dispose();
         _directory = Open();
         _directory.LoadLogs(_ => Compacted, threads: 1);
-        Assert.Equal((0, 200), (Log("orders").CleanedOffset, Log("orders").LogEndOffset));
+        Assert.Equal((0, 200), (OpenLog("orders").CleanedOffset, OpenLog("orders").LogEndOffset));
     }
 
     [Fact]
     public void A_deleted_key_stays_deleted_in_a_directory_to_which_its_log_moves_slowly()
     {
-        var log = Log("orders", Compacted with { DeleteRetentionMs = 1000, MinCleanableDirtyRatio = 0 });
+        var log = OpenLog("orders", Compacted with { DeleteRetentionMs = 1000, MinCleanableDirtyRatio = 0 });
         Append(log, "deleted", "value");
         using var target = Open("/target");
         using var cleaner = new LogCleaner(() => [_directory, target], () => new CleanerSettings(), _time, NullLogger.Instance);
@@ -149,7 +149,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     [Fact]
     public async Task Its_thread_deletes_the_old_files_when_their_delay_is_over()
     {
-        var log = Log("orders", Compacted with { FileDeleteDelayMs = 0 });
+        var log = OpenLog("orders", Compacted with { FileDeleteDelayMs = 0 });
         var deleted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _disk.Fault = (operation, path) =>
         {
@@ -165,8 +165,8 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     [Fact]
     public void Damaged_records_end_the_compaction_of_their_log_and_of_no_other()
     {
-        var damaged = Log("damaged");
-        var whole = Log("whole");
+        var damaged = OpenLog("damaged");
+        var whole = OpenLog("whole");
         Write(damaged, 300);
         Write(whole, 100);
         _disk.CorruptByte(LogFiles.Path(damaged.Folder, 0, LogFiles.LogSuffix), 70);
@@ -180,7 +180,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     [Fact]
     public void Records_that_are_cut_off_during_a_pass_are_not_taken_for_damaged()
     {
-        var log = Log("orders");
+        var log = OpenLog("orders");
         Write(log, 100);
         var isCut = false;
         _disk.Fault = (operation, path) =>
@@ -199,7 +199,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     [Fact]
     public void A_disk_that_fails_while_a_log_is_chosen_is_reported()
     {
-        Write(Log("orders", Compacted with { MaxCompactionLagMs = 10_000 }), 10);
+        Write(OpenLog("orders", Compacted with { MaxCompactionLagMs = 10_000 }), 10);
         _disk.Fault = (operation, _) =>
         {
             if (operation == DiskOperation.Read) throw new IOException("Input/output error.");
@@ -211,8 +211,8 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     [Fact]
     public void A_log_whose_disk_is_full_keeps_no_other_from_being_compacted()
     {
-        var full = Log("full");
-        var other = Log("other");
+        var full = OpenLog("full");
+        var other = OpenLog("other");
         Write(full, 10);
         Write(other, 10);
         Assert.True(_cleaner.CleanNext());
@@ -232,7 +232,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     [Fact]
     public void A_full_disk_puts_compaction_off_and_takes_no_log_offline()
     {
-        var log = Log("orders");
+        var log = OpenLog("orders");
         Write(log, 100);
         _disk.CapacityBytes = _disk.UsedBytes + 100;
         Assert.False(_cleaner.CleanNext());
@@ -293,7 +293,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
         return directory!;
     }
 
-    private Log Log(string topic, LogSettings? settings = null) => _directory.OpenLog(new TopicPartition(topic, 0), settings ?? Compacted);
+    private Log OpenLog(string topic, LogSettings? settings = null) => _directory.OpenLog(new TopicPartition(topic, 0), settings ?? Compacted);
 
     private void Write(Log log, int records, bool sameKey = true)
     {

@@ -98,10 +98,10 @@ public sealed class CompactionCrashTests
                 switch (_random.Next(12))
                 {
                     case < 7:
-                        _log.Put(Records(), (CompressionCodec)_random.Next(5));
+                        _log.Put(CreateRandomRecords(), (CompressionCodec)_random.Next(5));
                         break;
                     case < 10:
-                        _log.Transact(_random.Next(3), commit: _random.Next(2) == 0, Records());
+                        _log.Transact(_random.Next(3), commit: _random.Next(2) == 0, CreateRandomRecords());
                         break;
                     case 10:
                         _log.Log.Roll();
@@ -114,7 +114,7 @@ public sealed class CompactionCrashTests
             }
         }
 
-        private (string Key, string? Value)[] Records() =>
+        private (string Key, string? Value)[] CreateRandomRecords() =>
             [.. Enumerable.Range(0, _random.Next(1, 5)).Select(_ => ($"key {_random.Next(12)}", _random.Next(4) == 0 ? null : _log.NextValue()))];
 
         private void Clean()

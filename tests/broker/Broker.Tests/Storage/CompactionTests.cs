@@ -169,12 +169,12 @@ public sealed class CompactionTests
         log.Put("a", "2");
         log.Log.Roll();
         log.Clean();
-        Assert.Equal(2, Markers(log));
+        Assert.Equal(2, CountMarkers(log));
         CleanAgain(log);
-        Assert.Equal(2, Markers(log));
+        Assert.Equal(2, CountMarkers(log));
         log.Fixture.Time.AdvanceMs(Hour);
         CleanAgain(log);
-        Assert.Equal(1, Markers(log));
+        Assert.Equal(1, CountMarkers(log));
     }
 
     [Fact]
@@ -369,7 +369,7 @@ public sealed class CompactionTests
         Assert.DoesNotContain(log.Fixture.Disk.AllFiles, file => file.EndsWith(LogFiles.DeletedSuffix, StringComparison.Ordinal));
     }
 
-    private static int Markers(CompactedLog log) =>
+    private static int CountMarkers(CompactedLog log) =>
         LogFixture.Headers(LogFixture.ReadAll(log.Log)).Count(header => header.IsControl && header.RecordCount > 0);
 
     private static void CleanAgain(CompactedLog log, string key = "z")

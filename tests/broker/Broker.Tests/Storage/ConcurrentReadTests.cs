@@ -61,11 +61,11 @@ public sealed class ConcurrentReadTests
             }
             var bytes = slice.ToArray();
             Assert.Equal(slice.Length, bytes.Length);
-            count += Check(bytes, ref offset, limit);
+            count += CheckBatches(bytes, ref offset, limit);
         }
     }
 
-    private static int Check(byte[] bytes, ref long offset, long limit)
+    private static int CheckBatches(byte[] bytes, ref long offset, long limit)
     {
         var count = 0;
         for (var at = 0; bytes.Length - at >= RecordBatchHeader.Size;)

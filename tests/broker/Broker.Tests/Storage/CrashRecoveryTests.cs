@@ -191,7 +191,7 @@ public sealed class CrashRecoveryTests
         {
             if (_model.Count == 0) return;
             var keep = _random.Next(_model.Count + 1);
-            var offset = keep == _model.Count ? Log.LogEndOffset : Header(_model[keep]).BaseOffset;
+            var offset = keep == _model.Count ? Log.LogEndOffset : ReadHeader(_model[keep]).BaseOffset;
             if (offset < _logStart) return;
             foreach (var batch in _model[keep..]) _ghosts.Add(Convert.ToHexString(batch));
             _model.RemoveRange(keep, _model.Count - keep);
@@ -200,14 +200,14 @@ public sealed class CrashRecoveryTests
             _checkpoint = Math.Min(_checkpoint, offset);
             _epoch++;
             _sequences.Clear();
-            ForgetProducers();
+            RebuildProducerSequences();
         }
 
-        private void ForgetProducers()
+        private void RebuildProducerSequences()
         {
             for (var producer = _firstProducer; producer < _firstProducer + Producers; producer++)
             {
-                var last = _model.Select(Header).LastOrDefault(header => header.ProducerId == producer);
+                var last = _model.Select(ReadHeader).LastOrDefault(header => header.ProducerId == producer);
                 if (last.RecordCount > 0) _sequences[producer] = last.LastSequence + 1;
             }
         }
@@ -228,18 +228,18 @@ public sealed class CrashRecoveryTests
             _fixture.Replace(log);
             Assert.True(log.LogEndOffset >= synced, $"Synced up to {synced}, but the log ends at {log.LogEndOffset}.");
             _logStart = log.LogStartOffset;
-            TakeOver(log);
+            AdoptRecoveredLog(log);
             // Below the log's start the model cannot tell ghosts from what replaced them: producers restart under other ids.
             if (_ghosts.Count > 0) _firstProducer += Producers;
-            ForgetProducers();
+            RebuildProducerSequences();
         }
 
         // What survived has to be made of batches that were appended, in their order.
-        private void TakeOver(Log log)
+        private void AdoptRecoveredLog(Log log)
         {
             var survived = LogFixture.ReadAll(log, maxBytes: 1 << 20);
             var allowed = _model.Select(batch => Convert.ToHexString(batch)).Concat(_ghosts).ToHashSet();
-            var next = _model.FindIndex(batch => Header(batch).LastOffset >= log.LogStartOffset);
+            var next = _model.FindIndex(batch => ReadHeader(batch).LastOffset >= log.LogStartOffset);
             var kept = next < 0 ? [.. _model] : _model[..next];
             var end = 0L;
             for (var at = 0; at < survived.Length;)
@@ -261,13 +261,13 @@ public sealed class CrashRecoveryTests
 
         private void AssertEqualsModel()
         {
-            var visible = _model.Where(batch => Header(batch).LastOffset >= _logStart).SelectMany(batch => batch).ToArray();
+            var visible = _model.Where(batch => ReadHeader(batch).LastOffset >= _logStart).SelectMany(batch => batch).ToArray();
             Assert.Equal(Convert.ToHexString(visible), Convert.ToHexString(LogFixture.ReadAll(Log, maxBytes: _random.Next(4000))));
             Assert.Equal(_logStart, Log.LogStartOffset);
             Assert.True(Log.RecoveryPoint <= Log.LogEndOffset);
         }
 
-        private static RecordBatchHeader Header(byte[] batch)
+        private static RecordBatchHeader ReadHeader(byte[] batch)
         {
             Assert.Equal(ErrorCode.None, RecordBatchHeader.TryRead(batch, out var header));
             return header;

@@ -48,7 +48,7 @@ internal sealed class DiskShortages
     {
         lock (_lock)
         {
-            if (_failuresLeft == 0 || ErrorOf(operation, path) is not { } error) return;
+            if (_failuresLeft == 0 || CreateShortageError(operation, path) is not { } error) return;
             _usesLeft--;
             if (_usesLeft >= 0) return;
             _failuresLeft--;
@@ -57,7 +57,7 @@ internal sealed class DiskShortages
         }
     }
 
-    private Exception? ErrorOf(DiskOperation operation, string path) => (_resource, operation) switch
+    private Exception? CreateShortageError(DiskOperation operation, string path) => (_resource, operation) switch
     {
         (ScarceResource.Space, DiskOperation.Write or DiskOperation.Move) => DiskErrors.NoSpace(),
         (ScarceResource.Descriptors, DiskOperation.Open) => DiskErrors.NoDescriptor(),

@@ -60,7 +60,7 @@ public sealed class IdempotenceCrashTests
     private static void Append(LogFixture fixture, Random random, int leaderEpoch)
     {
         var producer = random.Next(Producers);
-        var last = BatchesOf(fixture.Log, producer).LastOrDefault();
+        var last = ReadProducerBatches(fixture.Log, producer).LastOrDefault();
         short epoch = 0;
         var sequence = 0;
         if (last is { } previous)
@@ -83,7 +83,7 @@ public sealed class IdempotenceCrashTests
 
     private static void AssertKnown(Log log, long producer, int leaderEpoch)
     {
-        var all = BatchesOf(log, producer);
+        var all = ReadProducerBatches(log, producer);
         if (all.Count == 0)
         {
             return;
@@ -110,6 +110,6 @@ public sealed class IdempotenceCrashTests
         Assert.Equal(end, log.LogEndOffset);
     }
 
-    private static List<RecordBatchHeader?> BatchesOf(Log log, long producer) =>
+    private static List<RecordBatchHeader?> ReadProducerBatches(Log log, long producer) =>
         [.. LogFixture.Headers(LogFixture.ReadAll(log)).Where(header => header.ProducerId == producer).Select(header => (RecordBatchHeader?)header)];
 }

@@ -19,7 +19,7 @@ public sealed class IndexRebuildTests
         fixture.Append(Batches.Marker(1, 0, commit: false), origin: AppendOrigin.Coordinator);
         fixture.Log.Roll();
         fixture.Append(Batches.Plain());
-        Interrupt(fixture, LogFiles.TransactionIndexSuffix, length => length != DamagedBytes);
+        InterruptRebuild(fixture, LogFiles.TransactionIndexSuffix, length => length != DamagedBytes);
         Assert.Single(fixture.Open(cleanShutdown: true).AbortedTransactions(0, long.MaxValue));
     }
 
@@ -33,13 +33,13 @@ public sealed class IndexRebuildTests
         for (var i = 0; i < records; i++) fixture.Append(Batches.Plain(timestampMs: TestClock.StartMs + i));
         fixture.Log.Roll();
         fixture.Append(Batches.Plain(timestampMs: TestClock.StartMs + records));
-        Interrupt(fixture, LogFiles.TimeIndexSuffix, length => length != DamagedBytes && length >= rebuiltBytes);
+        InterruptRebuild(fixture, LogFiles.TimeIndexSuffix, length => length != DamagedBytes && length >= rebuiltBytes);
         var log = fixture.Open(cleanShutdown: true);
         Assert.Equal(records - 1, log.FindByTimestamp(TestClock.StartMs + records - 1, long.MaxValue).Offset);
     }
 
     /// <param name="isDue">Whether the process is killed when the index of the first segment has that length.</param>
-    private static void Interrupt(LogFixture fixture, string suffix, Func<long, bool> isDue)
+    private static void InterruptRebuild(LogFixture fixture, string suffix, Func<long, bool> isDue)
     {
         var index = LogFiles.Path(LogFixture.Folder, 0, suffix);
         fixture.Log.Close();

@@ -114,7 +114,7 @@ public sealed class IndexSearchTests
                     break;
             }
             // As arrays, which xunit compares without boxing.
-            Assert.Equal(model.ToArray(), Enumerable.Range(0, index.Count).Select(i => index.At(i).Offset).ToArray());
+            Assert.Equal(model.ToArray(), Enumerable.Range(0, index.Count).Select(i => index.ReadEntry(i).Offset).ToArray());
             var wanted = random.NextInt64(model.Count > 0 ? model[^1] + 3 : 3);
             Assert.Equal(model.FindLast(offset => offset <= wanted), index.Floor(wanted).Offset);
         }

@@ -57,10 +57,10 @@ public sealed class KeyIndexTests
                     log.Fixture.Replace(log.Fixture.Open(cleanShutdown: false, recoveryPoint, start, cleaned));
                     LoseFrom(ends.Last(end => end <= log.Log.LogEndOffset));
                     break;
-                case 15 when RunsOf(log) is [_, ..] files && random.Next(2) == 0:
+                case 15 when ListRunFiles(log) is [_, ..] files && random.Next(2) == 0:
                     FileDamage.Apply(log.Fixture.Disk, files[random.Next(files.Count)], random);
                     break;
-                case 16 or 17: Advance(log.Log, flushEntries: random.Next(1, 100)); break;
+                case 16 or 17: AdvanceKeyIndex(log.Log, flushEntries: random.Next(1, 100)); break;
                 case 18: await CheckAsync(); break;
             }
             if (log.Log.LogEndOffset > ends[^1]) ends.Add(log.Log.LogEndOffset);
@@ -121,8 +121,8 @@ public sealed class KeyIndexTests
             log.Put([.. Enumerable.Range(first, 1000).Select(key => (key % 50 == 0 ? "hot" : $"{key}", (string?)"v"))]);
             log.History.Clear();
         }
-        Advance(log.Log, flushEntries: 180_000);
-        Assert.Single(RunsOf(log));
+        AdvanceKeyIndex(log.Log, flushEntries: 180_000);
+        Assert.Single(ListRunFiles(log));
 
         var reads = 0;
         log.Fixture.Disk.Fault = (operation, path) => reads += operation == DiskOperation.Read && IsRun(path) ? 1 : 0;
@@ -150,13 +150,13 @@ public sealed class KeyIndexTests
             log.Put([.. Enumerable.Range(0, 500).Select(key => ($"{key % 10}", (string?)log.NextValue()))]);
             log.Log.Roll();
             log.Fixture.Time.Advance(TimeSpan.FromDays(1));
-            Advance(log.Log, flushEntries: 100);
+            AdvanceKeyIndex(log.Log, flushEntries: 100);
             log.Clean();
         }
 
         var (version, records) = await ReadAsync(log.Log, "gone", 0);
         Assert.Equal((1, null), (version, Assert.Single(records).Value));
-        Assert.InRange(RunsOf(log).Sum(log.Fixture.Disk.FileLength), 1, 3000 * KeyEntry.Size);
+        Assert.InRange(ListRunFiles(log).Sum(log.Fixture.Disk.FileLength), 1, 3000 * KeyEntry.Size);
     }
 
     [Fact]
@@ -170,7 +170,7 @@ public sealed class KeyIndexTests
             log.Put([($"b {round}", "1"), ($"c {round}", "2")]);
             log.Log.Roll();
             log.Clean();
-            Advance(log.Log, flushEntries: 1);
+            AdvanceKeyIndex(log.Log, flushEntries: 1);
         }
         var replica = new Replica(default, log.Log.TopicPartition, log.Log, ActorRefs.Nobody);
         using var view = new KeyView(replica, log.Log, HashOf("a"), start: 0, TimeProvider.System);
@@ -187,14 +187,14 @@ public sealed class KeyIndexTests
         log.Put("a", "1");
         log.Fixture.Disk.CapacityBytes = log.Fixture.Disk.UsedBytes;
 
-        Assert.ThrowsAny<IOException>(() => Advance(log.Log, flushEntries: 1));
+        Assert.ThrowsAny<IOException>(() => AdvanceKeyIndex(log.Log, flushEntries: 1));
 
         Assert.Equal(0, (await ReadAsync(log.Log, "a", 0)).Version);
         Assert.Empty(log.Fixture.Failures);
         Assert.DoesNotContain(log.Fixture.Disk.AllFiles, path => path.Contains(KeyRun.Suffix, StringComparison.Ordinal));
         log.Fixture.Disk.CapacityBytes = long.MaxValue;
-        Advance(log.Log, flushEntries: 1);
-        Assert.Single(RunsOf(log));
+        AdvanceKeyIndex(log.Log, flushEntries: 1);
+        Assert.Single(ListRunFiles(log));
     }
 
     [Fact]
@@ -202,26 +202,26 @@ public sealed class KeyIndexTests
     {
         var log = new CompactedLog(Indexed);
         log.Put("a", "1");
-        Advance(log.Log, flushEntries: 1);
+        AdvanceKeyIndex(log.Log, flushEntries: 1);
         log.Put("b", "2");
-        var files = RunsOf(log);
+        var files = ListRunFiles(log);
         log.Fixture.Reopen();
 
-        Advance(log.Log, flushEntries: 100);
+        AdvanceKeyIndex(log.Log, flushEntries: 100);
 
-        Assert.Equal(files, RunsOf(log));
+        Assert.Equal(files, ListRunFiles(log));
         Assert.Equal(2, log.Log.Keys.End);
         log.Log.Keys.Delete();
-        Assert.Empty(RunsOf(log));
+        Assert.Empty(ListRunFiles(log));
     }
 
     private static KeyHash HashOf(string key) => KeyHash.Of(Encoding.UTF8.GetBytes(key));
 
     private static bool IsRun(string path) => path.EndsWith(KeyRun.Suffix, StringComparison.Ordinal);
 
-    private static List<string> RunsOf(CompactedLog log) => [.. log.Fixture.Disk.Files(LogFixture.Folder).Where(IsRun).Order(StringComparer.Ordinal)];
+    private static List<string> ListRunFiles(CompactedLog log) => [.. log.Fixture.Disk.Files(LogFixture.Folder).Where(IsRun).Order(StringComparer.Ordinal)];
 
-    private static void Advance(Log log, int flushEntries)
+    private static void AdvanceKeyIndex(Log log, int flushEntries)
     {
         log.OnHighWatermark(log.LogEndOffset);
         while (log.Keys.Advance(log.LogStartOffset, log.LogStartOffset, flushEntries, CancellationToken.None))
@@ -248,7 +248,7 @@ public sealed class KeyIndexTests
             if (result.Error == ErrorCode.OffsetNotAvailable && rebuilds < 20)
             {
                 rebuilds++;
-                Advance(log, flushEntries: 50);
+                AdvanceKeyIndex(log, flushEntries: 50);
                 continue;
             }
             Assert.Equal(ErrorCode.None, result.Error);

@@ -162,11 +162,11 @@ public sealed class LogCopyTests : IDiskErrorSink
             _disk.Fault = null;
             using var directory = Open("/data");
             using var other = Open("/data2");
-            var (home, away) = Settle(directory, other, random);
+            var (home, away) = ResolveDuplicateLogs(directory, other, random);
             var log = home.Logs.TryGetValue(Orders, out var there) ? there : home.OpenLog(Orders, Settings);
             var bytes = LogFixture.ReadAll(log);
             Assert.True(log.LogStartOffset >= start, $"the log starts at {log.LogStartOffset}, and was moved to {start}");
-            Assert.True(bytes.AsSpan().IndexOf(Behind(flushed, log.LogStartOffset)) == 0, $"life {life}: what was flushed is not all there: {Describe(flushed)} of {log.LogStartOffset} to {log.LogEndOffset}, {Describe(bytes)}");
+            Assert.True(bytes.AsSpan().IndexOf(GetBatchesFrom(flushed, log.LogStartOffset)) == 0, $"life {life}: what was flushed is not all there: {Describe(flushed)} of {log.LogStartOffset} to {log.LogEndOffset}, {Describe(bytes)}");
             var left = random.Next(1, 160);
             _disk.Fault = (_, _) =>
             {
@@ -180,7 +180,7 @@ public sealed class LogCopyTests : IDiskErrorSink
             {
                 // Whoever leads after a crash does so in a new epoch: what it lost must not be taken for what it writes next.
                 epoch++;
-                Live(log, home, away, random, ref flushed, ref start, ref epoch);
+                RunRandomSteps(log, home, away, random, ref flushed, ref start, ref epoch);
             }
             catch (IOException)
             {
@@ -195,7 +195,7 @@ public sealed class LogCopyTests : IDiskErrorSink
     /// <summary>In the two named ones, the crash takes back a move of the log start.</summary>
     public static TheoryData<int> Seeds() => [.. TestProfile.Seeds(usual: 150, nightly: 15_000).Union([168, 877])];
 
-    private static void Live(Log log, LogDirectory home, LogDirectory away, Random random, ref byte[] flushed, ref long start, ref int epoch)
+    private static void RunRandomSteps(Log log, LogDirectory home, LogDirectory away, Random random, ref byte[] flushed, ref long start, ref int epoch)
     {
         for (var step = 0; step < MaxSteps; step++)
         {
@@ -235,7 +235,7 @@ public sealed class LogCopyTests : IDiskErrorSink
     }
 
     /// <summary>As a start does: the log with the later epoch stays, or else the longer one, and hands its start on.</summary>
-    private static (LogDirectory Home, LogDirectory Away) Settle(LogDirectory directory, LogDirectory other, Random random)
+    private static (LogDirectory Home, LogDirectory Away) ResolveDuplicateLogs(LogDirectory directory, LogDirectory other, Random random)
     {
         if (!directory.Logs.TryGetValue(Orders, out var first) || !other.Logs.TryGetValue(Orders, out var second))
         {
@@ -254,7 +254,7 @@ public sealed class LogCopyTests : IDiskErrorSink
     }
 
     /// <summary>The batches that reach to an offset or beyond it.</summary>
-    private static byte[] Behind(byte[] batches, long offset)
+    private static byte[] GetBatchesFrom(byte[] batches, long offset)
     {
         var at = 0;
         while (at < batches.Length && RecordBatchHeader.TryRead(batches.AsSpan(at), out var header) == ErrorCode.None && header.NextOffset <= offset)

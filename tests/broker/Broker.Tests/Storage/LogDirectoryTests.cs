@@ -38,8 +38,8 @@ public sealed class LogDirectoryTests : IDiskErrorSink
         Assert.Empty(report.Repaired);
         Assert.Equal((2L, 5L, 7L), (second.Logs[Orders].LogStartOffset, second.Logs[Orders].LogEndOffset, second.Logs[Bills].LogEndOffset));
         Assert.Equal(0, second.Logs[Orders].Recovery.SegmentsChecked);
-        Assert.Matches(@"^0\n2\norders 0 2\n#crc32c 0 \d+\n$", Text(OffsetCheckpoint.LogStartOffsets));
-        Assert.Matches(@"^0\n3\nbills 3 7\norders 0 5\n#crc32c 0 \d+\n$", Text(OffsetCheckpoint.RecoveryPoints));
+        Assert.Matches(@"^0\n2\norders 0 2\n#crc32c 0 \d+\n$", ReadText(OffsetCheckpoint.LogStartOffsets));
+        Assert.Matches(@"^0\n3\nbills 3 7\norders 0 5\n#crc32c 0 \d+\n$", ReadText(OffsetCheckpoint.RecoveryPoints));
         second.Dispose();
         Assert.False(Open().WasCleanShutdown);
     }
@@ -56,7 +56,7 @@ public sealed class LogDirectoryTests : IDiskErrorSink
         // A timer of whoever had it before may still be running.
         first.Logs[Orders].OnHighWatermark(4);
         first.WriteCheckpoints();
-        Assert.StartsWith("0\n2\norders 0 3\n", Text(OffsetCheckpoint.HighWatermarks), StringComparison.Ordinal);
+        Assert.StartsWith("0\n2\norders 0 3\n", ReadText(OffsetCheckpoint.HighWatermarks), StringComparison.Ordinal);
         Assert.Empty(_failures);
         second.Dispose();
     }
@@ -65,14 +65,14 @@ public sealed class LogDirectoryTests : IDiskErrorSink
     public void Two_processes_cannot_share_a_directory_nor_can_two_clusters_or_nodes()
     {
         var first = Open();
-        Assert.Contains("already in use", Rejected(Cluster, 1));
+        Assert.Contains("already in use", AssertOpenFails(Cluster, 1));
         first.Dispose();
-        Assert.Contains("belongs to the cluster", Rejected("BBBBBBBBBBBBBBBBBBBBBQ", 1));
-        Assert.Contains("belongs to node 1", Rejected(Cluster, 2));
+        Assert.Contains("belongs to the cluster", AssertOpenFails("BBBBBBBBBBBBBBBBBBBBBQ", 1));
+        Assert.Contains("belongs to node 1", AssertOpenFails(Cluster, 2));
         _disk.SetContent(Path.Combine(Folder, MetaProperties.FileName), "version=7\n"u8.ToArray());
-        Assert.Contains("version '7'", Rejected(Cluster, 1));
+        Assert.Contains("version '7'", AssertOpenFails(Cluster, 1));
         _disk.SetContent(Path.Combine(Folder, MetaProperties.FileName), "version=1\n"u8.ToArray());
-        Assert.Contains("lacks a cluster.id", Rejected(Cluster, 1));
+        Assert.Contains("lacks a cluster.id", AssertOpenFails(Cluster, 1));
         Assert.Empty(_failures);
     }
 
@@ -168,7 +168,7 @@ public sealed class LogDirectoryTests : IDiskErrorSink
     public void A_failing_disk_is_a_problem_and_not_an_exception_when_a_directory_is_opened()
     {
         _disk.Fault = (_, _) => throw new IOException("Input/output error.");
-        Assert.Contains("cannot be used", Rejected(Cluster, 1));
+        Assert.Contains("cannot be used", AssertOpenFails(Cluster, 1));
         Assert.Single(_failures);
         _disk.Fault = null;
         Open().Dispose();
@@ -239,18 +239,18 @@ public sealed class LogDirectoryTests : IDiskErrorSink
 
     private LogDirectory Open()
     {
-        Assert.True(LogDirectory.TryOpen(Folder, Cluster, 1, Environment(), out var directory, out var problem), problem);
+        Assert.True(LogDirectory.TryOpen(Folder, Cluster, 1, CreateEnvironment(), out var directory, out var problem), problem);
         return directory!;
     }
 
-    private string Rejected(string cluster, int node)
+    private string AssertOpenFails(string cluster, int node)
     {
-        Assert.False(LogDirectory.TryOpen(Folder, cluster, node, Environment(), out var directory, out var problem));
+        Assert.False(LogDirectory.TryOpen(Folder, cluster, node, CreateEnvironment(), out var directory, out var problem));
         Assert.Null(directory);
         return problem;
     }
 
-    private LogEnvironment Environment() => new(_disk, TestClock.Create(), new Random(1), this);
+    private LogEnvironment CreateEnvironment() => new(_disk, TestClock.Create(), new Random(1), this);
 
-    private string Text(string file) => System.Text.Encoding.UTF8.GetString(_disk.Content(Path.Combine(Folder, file)));
+    private string ReadText(string file) => System.Text.Encoding.UTF8.GetString(_disk.Content(Path.Combine(Folder, file)));
 }

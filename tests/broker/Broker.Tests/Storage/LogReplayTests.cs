@@ -14,7 +14,7 @@ public sealed class LogReplayTests
     {
         var fixture = new LogFixture(new LogSettings { SegmentBytes = 4096 });
         var log = fixture.Log;
-        for (var batch = 0; batch < 50; batch++) log.Append(BatchOf(batch * 4, codec), leaderEpoch: 1);
+        for (var batch = 0; batch < 50; batch++) log.Append(CreateBatch(batch * 4, codec), leaderEpoch: 1);
 
         var seen = new List<string>();
         LogReplay.Run(log, 6, log.LogEndOffset, (in RecordBatchHeader header, in RecordView record) =>
@@ -29,7 +29,7 @@ public sealed class LogReplayTests
     [Fact]
     public void A_log_that_is_closed_meanwhile_is_not_taken_for_one_that_ends()
     {
-        var log = LogOfTwoSegments();
+        var log = CreateLogWithTwoSegments();
         Assert.Throws<ObjectDisposedException>(() => LogReplay.Run(log, 0, log.LogEndOffset, (in header, in record) => log.Close()));
     }
 
@@ -37,7 +37,7 @@ public sealed class LogReplayTests
     public void Nor_is_one_that_is_closed_while_its_next_segment_is_looked_for()
     {
         var fixture = new LogFixture(new LogSettings { SegmentBytes = 200 });
-        fixture.Append(BatchOf(0, CompressionCodec.None));
+        fixture.Append(CreateBatch(0, CompressionCodec.None));
         // More offsets in between are gone, as by compaction, than a segment can span: a read looks into both segments.
         using var later = new RecordBatchBuilder { BaseOffset = 1L << 32, LeaderEpoch = 0 };
         Assert.Equal(ErrorCode.None, fixture.Log.AppendAsFollower(later.Add(1_000, null, new byte[100]).Build()).Error);
@@ -52,7 +52,7 @@ public sealed class LogReplayTests
     [Fact]
     public void A_log_whose_records_are_deleted_meanwhile_is_not_replayed_without_them()
     {
-        var log = LogOfTwoSegments();
+        var log = CreateLogWithTwoSegments();
         Assert.Throws<InvalidDataException>(
             () => LogReplay.Run(log, 0, log.LogEndOffset, (in header, in record) => log.AdvanceLogStartOffset(log.LogEndOffset)));
     }
@@ -67,29 +67,29 @@ public sealed class LogReplayTests
         long[] bases = [0, 8];
         foreach (var _ in bases)
         {
-            fixture.Append(BatchOf(0, CompressionCodec.None));
-            fixture.Append(BatchOf(4, CompressionCodec.None));
+            fixture.Append(CreateBatch(0, CompressionCodec.None));
+            fixture.Append(CreateBatch(4, CompressionCodec.None));
             fixture.Log.Roll();
         }
 
         fixture.Disk.CorruptByte(
-            LogFiles.Path(LogFixture.Folder, bases[segment], LogFiles.LogSuffix), BatchOf(0, CompressionCodec.None).Length + magicAt);
+            LogFiles.Path(LogFixture.Folder, bases[segment], LogFiles.LogSuffix), CreateBatch(0, CompressionCodec.None).Length + magicAt);
         Assert.Null(fixture.Log.Read(bases[segment] + 4, long.MaxValue, 1000, atLeastOneBatch: true, out var info));
         Assert.Equal(ErrorCode.CorruptMessage, info.Error);
         Assert.Throws<InvalidDataException>(() => LogReplay.Run(fixture.Log, 0, fixture.Log.LogEndOffset, (in header, in record) => { }));
         Assert.Empty(fixture.Failures);
     }
 
-    private static Log LogOfTwoSegments()
+    private static Log CreateLogWithTwoSegments()
     {
         var log = new LogFixture().Log;
-        log.Append(BatchOf(0, CompressionCodec.None), leaderEpoch: 1);
+        log.Append(CreateBatch(0, CompressionCodec.None), leaderEpoch: 1);
         log.Roll();
-        log.Append(BatchOf(4, CompressionCodec.None), leaderEpoch: 1);
+        log.Append(CreateBatch(4, CompressionCodec.None), leaderEpoch: 1);
         return log;
     }
 
-    private static byte[] BatchOf(int first, CompressionCodec codec)
+    private static byte[] CreateBatch(int first, CompressionCodec codec)
     {
         using var builder = new RecordBatchBuilder { Codec = codec };
         for (var i = 0; i < 4; i++) builder.Add(1_000 + first + i, null, Encoding.UTF8.GetBytes($"record {first + i}"));

@@ -138,7 +138,7 @@ public sealed class LogShortageTests
                     break;
                 case 7:
                     Apply(log => log.Flush());
-                    Repeat(_directory.WriteCheckpoints);
+                    RetryOnShortage(_directory.WriteCheckpoints);
                     break;
                 case 8:
                     Truncate();
@@ -146,7 +146,7 @@ public sealed class LogShortageTests
                 case 9:
                     var start = _random.NextInt64(Log.LogStartOffset, Log.HighWatermark + 1);
                     Apply(log => log.AdvanceLogStartOffset(start));
-                    Repeat(() => _directory.PersistLogStart(Log));
+                    RetryOnShortage(() => _directory.PersistLogStart(Log));
                     Apply(log => log.DeleteFilesDue());
                     break;
                 case 10:
@@ -199,14 +199,14 @@ public sealed class LogShortageTests
                 else log.TruncateTo(offset);
                 log.Flush();
             });
-            Repeat(() => _directory.LowerCheckpoints(Log));
+            RetryOnShortage(() => _directory.LowerCheckpoints(Log));
             Log.OnHighWatermark(_model.Log.HighWatermark);
             _epoch++;
         }
 
         private void CutPowerAfterFlush()
         {
-            Repeat(() => Log.Flush());
+            RetryOnShortage(() => Log.Flush());
             _directory.Dispose();
             _disk.Crash(_random);
             _directory = LoadDirectory();
@@ -225,11 +225,11 @@ public sealed class LogShortageTests
         private void Apply(Action<Log> operation)
         {
             operation(_model.Log);
-            Repeat(() => operation(Log));
+            RetryOnShortage(() => operation(Log));
         }
 
         /// <summary>Each attempt, and each reopening before it, may meet a new shortage.</summary>
-        private void Repeat(Action operation)
+        private void RetryOnShortage(Action operation)
         {
             for (var attempt = 0; ; attempt++)
             {

@@ -12,7 +12,7 @@ public sealed class OpenFileTests
     [Fact]
     public void A_log_that_was_opened_and_read_has_one_open_file_for_each_segment_at_most()
     {
-        var fixture = FixtureOf(Segments);
+        var fixture = CreateFixture(Segments);
         Assert.InRange(fixture.Disk.Handles, 0, Segments);
         fixture.Reopen();
         Assert.InRange(fixture.Disk.Handles, 0, 1);
@@ -28,7 +28,7 @@ public sealed class OpenFileTests
     [Fact]
     public void Files_that_are_used_least_are_closed_and_those_that_a_reader_holds_stay_readable_when_they_are_deleted()
     {
-        var fixture = FixtureOf(Segments);
+        var fixture = CreateFixture(Segments);
         fixture.Reopen();
         fixture.Disk.OpenFiles = new OpenFiles(max: 4);
         using var held = fixture.Log.Read(0, long.MaxValue, 1000, atLeastOneBatch: true, out _);
@@ -45,7 +45,7 @@ public sealed class OpenFileTests
     [Fact]
     public void More_slices_than_descriptors_can_wait_for_a_slow_consumer()
     {
-        var fixture = FixtureOf(Segments);
+        var fixture = CreateFixture(Segments);
         var expected = LogFixture.ReadAll(fixture.Log);
         fixture.Reopen();
         fixture.Disk.OpenFiles = new OpenFiles(max: 4);
@@ -75,7 +75,7 @@ public sealed class OpenFileTests
     [Fact]
     public void Records_that_have_gone_while_their_file_was_closed_are_a_fault_and_no_empty_file()
     {
-        var fixture = FixtureOf(Segments);
+        var fixture = CreateFixture(Segments);
         LogFixture.ReadAll(fixture.Log);
         while (fixture.Disk.OpenFiles.TryCloseOne())
         {
@@ -89,7 +89,7 @@ public sealed class OpenFileTests
         Assert.False(fixture.Disk.FileExists(path));
     }
 
-    private static LogFixture FixtureOf(int segments)
+    private static LogFixture CreateFixture(int segments)
     {
         var fixture = new LogFixture(new LogSettings { SegmentBytes = 200, IndexIntervalBytes = 0 });
         for (var i = 0; fixture.Log.SegmentCount < segments; i++) fixture.Append(Batches.Plain(timestampMs: TestClock.StartMs + i));
@@ -127,11 +127,11 @@ public sealed partial class FileDescriptorLimitTests : IDiskErrorSink, IDisposab
         Assert.Equal(0, SetLimit(DescriptorLimit, before with { Current = 400 }));
         try
         {
-            TakeAll();
+            ExhaustFileDescriptors();
             foreach (var log in logs) log.Append(Batches.Plain(), leaderEpoch: 0);
             directory.WriteCheckpoints();
-            TakeAll();
-            while (PhysicalDisk.Instance.OpenFiles.TryCloseOne()) TakeAll();
+            ExhaustFileDescriptors();
+            while (PhysicalDisk.Instance.OpenFiles.TryCloseOne()) ExhaustFileDescriptors();
             Assert.Throws<LogIOException>(directory.WriteCheckpoints);
             Assert.Throws<LogIOException>(() => logs[0].Read(0, long.MaxValue, 1000, atLeastOneBatch: true, out _));
         }
@@ -148,7 +148,7 @@ public sealed partial class FileDescriptorLimitTests : IDiskErrorSink, IDisposab
         Assert.Empty(_failures);
     }
 
-    private void TakeAll()
+    private void ExhaustFileDescriptors()
     {
         try
         {

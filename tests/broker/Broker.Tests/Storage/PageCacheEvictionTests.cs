@@ -16,18 +16,18 @@ public sealed class PageCacheEvictionTests
     [Fact]
     public void Only_the_newest_records_of_a_follower_stay_in_memory_over_all_segments()
     {
-        var log = Following(cachedBytes: 10 * MiB, new LogSettings { SegmentBytes = 15 * MiB });
+        var log = OpenFollowerLog(cachedBytes: 10 * MiB, new LogSettings { SegmentBytes = 15 * MiB });
         var appended = Append(log, batches: 60);
         Assert.True(log.SegmentCount > 3);
         Assert.True(_cached >= 10 * MiB, $"Only {_cached} bytes stayed.");
         // Between two steps as much may be added as a step takes.
-        Assert.InRange(appended - EvictedFromTheBeginning(), 10 * MiB, 19 * MiB);
+        Assert.InRange(appended - GetEvictedPrefixLength(), 10 * MiB, 19 * MiB);
     }
 
     [Fact]
     public void Who_reads_from_a_follower_finds_in_memory_what_came_meanwhile()
     {
-        var log = Following(cachedBytes: 0, new LogSettings());
+        var log = OpenFollowerLog(cachedBytes: 0, new LogSettings());
         for (var i = 0; i < 50; i++)
         {
             log.Read(0, long.MaxValue, 1000, atLeastOneBatch: false, out _)?.Dispose();
@@ -44,7 +44,7 @@ public sealed class PageCacheEvictionTests
     [InlineData(0, CleanupPolicies.Compact | CleanupPolicies.Delete)]
     public void Nothing_goes_of_a_compacted_topic_or_where_the_system_is_to_decide(long cachedBytes, CleanupPolicies policy)
     {
-        Append(Following(cachedBytes, new LogSettings { CleanupPolicy = policy }), batches: 50);
+        Append(OpenFollowerLog(cachedBytes, new LogSettings { CleanupPolicy = policy }), batches: 50);
         Assert.Empty(_evicted);
     }
 
@@ -65,7 +65,7 @@ public sealed class PageCacheEvictionTests
         File.Delete(path);
     }
 
-    private Log Following(long cachedBytes, LogSettings settings)
+    private Log OpenFollowerLog(long cachedBytes, LogSettings settings)
     {
         var fixture = new LogFixture();
         var log = Log.Open(
@@ -81,7 +81,7 @@ public sealed class PageCacheEvictionTests
     }
 
     /// <summary>Where the first byte lies that was never evicted.</summary>
-    private long EvictedFromTheBeginning() => _evicted.Order().Aggregate(0L, (end, entry) => entry.From <= end ? Math.Max(end, entry.To) : end);
+    private long GetEvictedPrefixLength() => _evicted.Order().Aggregate(0L, (end, entry) => entry.From <= end ? Math.Max(end, entry.To) : end);
 
     private static long Append(Log log, int batches)
     {

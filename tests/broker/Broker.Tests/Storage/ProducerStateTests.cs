@@ -206,8 +206,8 @@ public sealed class ProducerStateTests
     [Fact]
     public void Aborted_transactions_are_listed_for_the_offsets_that_they_touch()
     {
-        Transactional(1, 0);                                                            // 0
-        Transactional(2, 0);                                                            // 1
+        AppendTransactional(1, 0);                                                            // 0
+        AppendTransactional(2, 0);                                                            // 1
         _fixture.Append(Batches.Marker(1, 0, commit: false), origin: AppendOrigin.Coordinator);     // 2
         _fixture.Append(Batches.Plain(10));                                             // 3..12
         _fixture.Append(Batches.Marker(2, 0, commit: false), origin: AppendOrigin.Coordinator);     // 13
@@ -221,9 +221,9 @@ public sealed class ProducerStateTests
     [Fact]
     public void Transactions_survive_a_reopening_and_a_rebuild_from_the_records()
     {
-        Transactional(1, 0);
+        AppendTransactional(1, 0);
         _fixture.Append(Batches.Marker(1, 0, commit: false), origin: AppendOrigin.Coordinator);
-        Transactional(2, 0);
+        AppendTransactional(2, 0);
         var aborted = _fixture.Log.AbortedTransactions(0, 3).ToList();
         Assert.Single(aborted);
         _fixture.Reopen();
@@ -240,7 +240,7 @@ public sealed class ProducerStateTests
     [Fact]
     public void A_transaction_whose_end_was_committed_before_a_crash_keeps_no_reader_waiting_after_it()
     {
-        Transactional(1, 0);
+        AppendTransactional(1, 0);
         _fixture.Append(Batches.Marker(1, 0, commit: true), origin: AppendOrigin.Coordinator);
         _fixture.Log.OnHighWatermark(2);
         _fixture.Log.Dispose();
@@ -251,7 +251,7 @@ public sealed class ProducerStateTests
     [Fact]
     public void A_transaction_whose_end_was_committed_keeps_no_reader_waiting_when_later_records_are_truncated()
     {
-        Transactional(1, 0);
+        AppendTransactional(1, 0);
         _fixture.Append(Batches.Marker(1, 0, commit: true), origin: AppendOrigin.Coordinator);
         _fixture.Append(Batches.Plain());
         _fixture.Log.OnHighWatermark(2);
@@ -263,7 +263,7 @@ public sealed class ProducerStateTests
     public void A_truncated_transaction_is_open_no_more()
     {
         _fixture.Append(Batches.Plain());
-        Transactional(1, 0);
+        AppendTransactional(1, 0);
         Assert.Equal(1, _fixture.Log.FirstUnstableOffset);
         Assert.True(_fixture.Log.TruncateTo(1));
         Assert.Null(_fixture.Log.FirstUnstableOffset);
@@ -273,7 +273,7 @@ public sealed class ProducerStateTests
     [Fact]
     public void Plain_writes_within_a_transaction_and_markers_of_an_old_coordinator_are_refused()
     {
-        Transactional(1, 0);
+        AppendTransactional(1, 0);
         Assert.Equal(ErrorCode.InvalidTxnState, Append(sequence: 1).Error);
         _fixture.Append(Batches.Marker(1, 0, commit: true, coordinatorEpoch: 5), origin: AppendOrigin.Coordinator);
         var zombie = _fixture.Append(Batches.Marker(1, 0, commit: true, coordinatorEpoch: 4), origin: AppendOrigin.Coordinator);
@@ -282,6 +282,6 @@ public sealed class ProducerStateTests
 
     private AppendResult Append(int sequence, short epoch = 0, int records = 1) => _fixture.Append(Batches.Idempotent(1, epoch, sequence, records));
 
-    private void Transactional(long producerId, int sequence) =>
+    private void AppendTransactional(long producerId, int sequence) =>
         Assert.Equal(ErrorCode.None, _fixture.Append(Batches.Idempotent(producerId, 0, sequence, transactional: true)).Error);
 }

@@ -49,8 +49,8 @@ public sealed class ReplicaCompactionTests
         {
             _random = new Random(seed);
             _settings = new CleanerSettings { DedupeBufferSize = _random.Next(4, 60) * OffsetMap.EntryBytes };
-            _leader = Replica(seed);
-            _follower = Replica(seed + 1);
+            _leader = CreateReplica(seed);
+            _follower = CreateReplica(seed + 1);
         }
 
         public int Passes { get; private set; }
@@ -66,7 +66,7 @@ public sealed class ReplicaCompactionTests
                     Write(_random.Next(3));
                     break;
                 case < 13:
-                    EndOne();
+                    EndOneTransaction();
                     break;
                 case < 16:
                     Copy(_random.Next(1, 600));
@@ -103,11 +103,11 @@ public sealed class ReplicaCompactionTests
             {
                 var log = replica.Log;
                 var stable = log.LastStableOffset(log.HighWatermark);
-                Assert.Equal(StateOf(Committed(_written).Where(record => record.Offset < stable)), StateOf(Read(log, stable)));
+                Assert.Equal(StateOf(SelectCommitted(_written).Where(record => record.Offset < stable)), StateOf(Read(log, stable)));
             }
         }
 
-        private static LogFixture Replica(int seed)
+        private static LogFixture CreateReplica(int seed)
         {
             var random = new Random(seed);
             return new LogFixture(
@@ -150,7 +150,7 @@ public sealed class ReplicaCompactionTests
             return (key, $"value {number}");
         }
 
-        private void EndOne()
+        private void EndOneTransaction()
         {
             if (_open.Count == 0) return;
             var producerId = _open.Order().First();
@@ -205,7 +205,7 @@ public sealed class ReplicaCompactionTests
             _follower.Time.AdvanceMs(ms);
         }
 
-        private static IEnumerable<Written> Committed(List<Written> written) => written.Where((record, i) =>
+        private static IEnumerable<Written> SelectCommitted(List<Written> written) => written.Where((record, i) =>
         {
             var isMarker = record.Commits is not null;
             if (isMarker)

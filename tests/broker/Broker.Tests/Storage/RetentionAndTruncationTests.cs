@@ -46,7 +46,7 @@ public sealed class RetentionAndTruncationTests
     [Fact]
     public void Segments_older_than_the_retention_time_go_but_not_beyond_the_high_watermark()
     {
-        var fixture = Filled(Small with { RetentionMs = 1000 }, batches: 20);
+        var fixture = CreateFilledLog(Small with { RetentionMs = 1000 }, batches: 20);
         Assert.Equal(0, fixture.Log.DeleteExpiredSegments(highWatermark: 20));
         fixture.Time.AdvanceMs(1001);
         var segments = fixture.Log.SegmentCount;
@@ -61,7 +61,7 @@ public sealed class RetentionAndTruncationTests
     [Fact]
     public void The_oldest_segments_go_while_the_log_is_larger_than_its_retention_size()
     {
-        var fixture = Filled(Small with { RetentionBytes = 700 }, batches: 20);
+        var fixture = CreateFilledLog(Small with { RetentionBytes = 700 }, batches: 20);
         fixture.Log.DeleteExpiredSegments(highWatermark: 20);
         Assert.InRange(fixture.Log.SizeInBytes, 700, 999);
         Assert.Equal(0, fixture.Log.DeleteExpiredSegments(highWatermark: 20));
@@ -71,7 +71,7 @@ public sealed class RetentionAndTruncationTests
     [Fact]
     public void An_empty_cleanup_policy_keeps_records_for_ever()
     {
-        var fixture = Filled(Small with { RetentionBytes = 0, RetentionMs = 1, CleanupPolicy = CleanupPolicies.None }, batches: 20);
+        var fixture = CreateFilledLog(Small with { RetentionBytes = 0, RetentionMs = 1, CleanupPolicy = CleanupPolicies.None }, batches: 20);
         fixture.Time.AdvanceMs(1_000_000);
         Assert.Equal(0, fixture.Log.DeleteExpiredSegments(highWatermark: 20));
         fixture.Log.UpdateSettings(fixture.Settings with { CleanupPolicy = CleanupPolicies.Delete });
@@ -81,7 +81,7 @@ public sealed class RetentionAndTruncationTests
     [Fact]
     public void A_deleted_segment_stays_readable_for_who_holds_it_and_its_file_goes_with_the_last_one()
     {
-        var fixture = Filled(Small, batches: 20);
+        var fixture = CreateFilledLog(Small, batches: 20);
         var slice = fixture.Log.Read(0, long.MaxValue, 1 << 20, true, out _)!;
         var bytes = slice.ToArray();
         Assert.Equal(ErrorCode.None, fixture.Log.AdvanceLogStartOffset(10));
@@ -91,15 +91,15 @@ public sealed class RetentionAndTruncationTests
         fixture.Time.AdvanceMs(60_000);
         fixture.Log.DeleteFilesDue();
         Assert.Equal(bytes, slice.ToArray());
-        Assert.Equal([LogFiles.Path(LogFixture.Folder, 0, ".log.deleted")], Deleted(fixture, ".log.deleted"));
+        Assert.Equal([LogFiles.Path(LogFixture.Folder, 0, ".log.deleted")], ListFilesWithSuffix(fixture, ".log.deleted"));
         slice.Dispose();
-        Assert.Empty(Deleted(fixture, LogFiles.DeletedSuffix));
+        Assert.Empty(ListFilesWithSuffix(fixture, LogFiles.DeletedSuffix));
     }
 
     [Fact]
     public void Deleting_records_moves_the_start_and_outlives_a_restart()
     {
-        var fixture = Filled(Small, batches: 20);
+        var fixture = CreateFilledLog(Small, batches: 20);
         Assert.Equal(ErrorCode.OffsetOutOfRange, fixture.Log.AdvanceLogStartOffset(21));
         Assert.Equal(ErrorCode.None, fixture.Log.AdvanceLogStartOffset(10));
         Assert.Equal(ErrorCode.None, fixture.Log.AdvanceLogStartOffset(4));
@@ -113,7 +113,7 @@ public sealed class RetentionAndTruncationTests
     [Fact]
     public void Deleting_all_records_frees_the_active_segment_at_the_next_check_of_retention()
     {
-        var fixture = Filled(Small, batches: 20);
+        var fixture = CreateFilledLog(Small, batches: 20);
         fixture.Log.AdvanceLogStartOffset(20);
         Assert.Equal(1, fixture.Log.DeleteExpiredSegments(highWatermark: 20));
         Assert.Equal((0L, 20L), (fixture.Log.SizeInBytes, fixture.Log.LogEndOffset));
@@ -149,7 +149,7 @@ public sealed class RetentionAndTruncationTests
     [Fact]
     public void A_log_starts_over_anywhere()
     {
-        var fixture = Filled(Small, batches: 20);
+        var fixture = CreateFilledLog(Small, batches: 20);
         fixture.Log.TruncateFullyAndStartAt(5_000_000_000);
         Assert.Equal((5_000_000_000, 5_000_000_000, 0L), (fixture.Log.LogStartOffset, fixture.Log.LogEndOffset, fixture.Log.SizeInBytes));
         Assert.Empty(fixture.Log.LeaderEpochs.Starts);
@@ -207,13 +207,13 @@ public sealed class RetentionAndTruncationTests
         Assert.True(byRoll.Log.FlushDue);
     }
 
-    private static LogFixture Filled(LogSettings settings, int batches)
+    private static LogFixture CreateFilledLog(LogSettings settings, int batches)
     {
         var fixture = new LogFixture(settings);
         for (var i = 0; i < batches; i++) fixture.Append(Batches.Plain());
         return fixture;
     }
 
-    private static List<string> Deleted(LogFixture fixture, string suffix) =>
+    private static List<string> ListFilesWithSuffix(LogFixture fixture, string suffix) =>
         fixture.Disk.AllFiles.Where(file => file.EndsWith(suffix, StringComparison.Ordinal)).ToList();
 }

@@ -93,7 +93,7 @@ public sealed class TransactionCrashTests
     private static void Append(LogFixture fixture, Random random, int leaderEpoch)
     {
         var producer = random.Next(1, 4);
-        var open = Open(LogFixture.ReadAll(fixture.Log, maxBytes: 1 << 20));
+        var open = FindOpenTransactions(LogFixture.ReadAll(fixture.Log, maxBytes: 1 << 20));
         var batch = random.Next(4) switch
         {
             0 => Batches.Plain(random.Next(1, 4)),
@@ -116,9 +116,9 @@ public sealed class TransactionCrashTests
     {
         var bytes = LogFixture.ReadAll(log, maxBytes: 1 << 20);
         log.OnHighWatermark(log.LogEndOffset);
-        var open = Open(bytes);
+        var open = FindOpenTransactions(bytes);
         Assert.Equal(open.Count == 0 ? null : open.Values.Min(), log.FirstUnstableOffset);
-        var aborted = Aborted(bytes);
+        var aborted = FindAbortedTransactions(bytes);
         Assert.Equal(aborted, log.AbortedTransactions(0, long.MaxValue).ToList());
         foreach (var offset in (long[])[0, log.LogEndOffset / 3, log.LogEndOffset / 2])
         {
@@ -128,13 +128,13 @@ public sealed class TransactionCrashTests
         }
     }
 
-    private static Dictionary<long, long> Open(byte[] bytes)
+    private static Dictionary<long, long> FindOpenTransactions(byte[] bytes)
     {
         Replay(bytes, out var open);
         return open;
     }
 
-    private static List<AbortedTransaction> Aborted(byte[] bytes) => Replay(bytes, out _);
+    private static List<AbortedTransaction> FindAbortedTransactions(byte[] bytes) => Replay(bytes, out _);
 
     private static List<AbortedTransaction> Replay(byte[] bytes, out Dictionary<long, long> open)
     {

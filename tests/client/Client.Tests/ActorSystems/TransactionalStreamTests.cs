@@ -24,8 +24,8 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         await FillAsync(_name, partitions: 4, Count);
         var settings = Reading(_name) with { RevokeTimeout = TimeSpan.FromMilliseconds(20) };
         settings = settings with { Options = settings.Options with { Assignors = [isCooperative ? Assignor.CooperativeSticky : Assignor.Range] } };
-        var allRead = Signal();
-        var moved = Signal();
+        var allRead = CreateSignal();
+        var moved = CreateSignal();
         var taken = 0;
         var passed = 0;
         var first = Run(MilenaConsumer.TransactionalSource(settings, Subscriptions.Topics(_name))
@@ -50,7 +50,7 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
 
         await WhenCopiedAsync(4 * Count, first, second);
         await Task.WhenAll(first.DrainAndShutdownAsync(), second.DrainAndShutdownAsync()).WaitAsync(Deadline);
-        var written = await WrittenAsync();
+        var written = await ReadCommittedOutputAsync();
         Assert.Equal(4, written.Count);
         Assert.All(written, ofPartition => Assert.Equal(Enumerable.Range(0, Count), ofPartition));
 
@@ -87,7 +87,7 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         var again = Run(source);
         await WhenCopiedAsync(Count, again);
         await again.DrainAndShutdownAsync().WaitAsync(Deadline);
-        Assert.Equal(Enumerable.Range(0, Count), Assert.Single(await WrittenAsync()));
+        Assert.Equal(Enumerable.Range(0, Count), Assert.Single(await ReadCommittedOutputAsync()));
     }
 
     [Theory]
@@ -122,7 +122,7 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         var again = Run(source);
         await WhenCopiedAsync(Count, again);
         await again.DrainAndShutdownAsync().WaitAsync(Deadline);
-        Assert.Equal(Enumerable.Range(0, Count), Assert.Single(await WrittenAsync()));
+        Assert.Equal(Enumerable.Range(0, Count), Assert.Single(await ReadCommittedOutputAsync()));
         Assert.Contains("ProducerMessage.PassThrough", error.Message, StringComparison.Ordinal);
     }
 
@@ -134,9 +134,9 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         await FillAsync(_name, partitions: 1, Count);
         var options = Reading(_name).Options with { InstanceId = "first" };
         options = notices ? options : options with { HeartbeatInterval = TimeSpan.FromMinutes(4), SessionTimeout = TimeSpan.FromMinutes(20) };
-        var read = Signal();
-        var lost = Signal();
-        var goesOn = Signal();
+        var read = CreateSignal();
+        var lost = CreateSignal();
+        var goesOn = CreateSignal();
         var subscription = Subscriptions.Topics(_name) with { OnRevoke = _ => Task.FromResult(lost.TrySetResult()) };
         var first = Run(MilenaConsumer.TransactionalSource(Reading(_name) with { Options = options }, subscription).SelectAsync(1, async message =>
         {
@@ -161,7 +161,7 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         }
 
         await second.DrainAndShutdownAsync().WaitAsync(Deadline);
-        Assert.Equal(Enumerable.Range(0, Count), Assert.Single(await WrittenAsync()));
+        Assert.Equal(Enumerable.Range(0, Count), Assert.Single(await ReadCommittedOutputAsync()));
     }
 
     [Fact]
@@ -179,7 +179,7 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
             .Via(MilenaProducer.TransactionalFlow(new ProducerSettings<string, int>(Client), $"{_name}-copier"))
             .RunWith(Sink.First<ProducerResult<string, int, PartitionOffset>>(), Materializer).WaitAsync(Deadline);
         Assert.Equal((7, new RecordPosition(Output, 0, 0)), (result.Message.Records[0].Value, result.Positions[0]));
-        Assert.Equal([7], Assert.Single(await WrittenAsync()));
+        Assert.Equal([7], Assert.Single(await ReadCommittedOutputAsync()));
     }
 
     [Theory]
@@ -205,7 +205,7 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
             () => MilenaProducer.TransactionalSink(new ProducerSettings<string, int>(Client) { Producer = Client.Producer }));
     }
 
-    private static TaskCompletionSource Signal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private static TaskCompletionSource CreateSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private ProducerMessage<string, int, PartitionOffset> Copy(TransactionalMessage<string, int> message) =>
         ProducerMessage.Single(new ProducerRecord<string, int>(Output, $"{message.Record.Partition}", message.Record.Value), message.PartitionOffset);
@@ -223,7 +223,7 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
     }
 
     /// <summary>The committed values by the partition that they were read from. A last record marks the end.</summary>
-    private async Task<ILookup<string?, int>> WrittenAsync()
+    private async Task<ILookup<string?, int>> ReadCommittedOutputAsync()
     {
         await Client.SendAsync(Output, "end", 0, Deadline);
         await using var reader = Client.CreateConsumer<string, int>([Output], group: null, new ConsumerOptions { ReadCommitted = true });

@@ -31,8 +31,8 @@ public sealed partial class AssignorTests
         Assert.True(cases.Count > 10, $"the file has {cases.Count} groups for {assignor}");
         foreach (var recorded in cases)
         {
-            var assignment = Assignors[assignor].Assign([.. recorded.Members.Select(SubscriptionOf)], TopicsOf(recorded));
-            Assert.Equal(Print(AssignmentOf(recorded)), Print(assignment));
+            var assignment = Assignors[assignor].Assign([.. recorded.Members.Select(CreateSubscription)], CreateTopics(recorded));
+            Assert.Equal(FormatAssignment(ParseAssignment(recorded)), FormatAssignment(assignment));
         }
     }
 
@@ -46,10 +46,10 @@ public sealed partial class AssignorTests
         foreach (var recorded in Cases.Where(recorded => recorded.Assignor == assignor))
         {
             var group = new Group(
-                [.. recorded.Members.Select(member => SubscriptionOf(member) with { Owned = [.. (member.Assigned ?? []).Select(PartitionOf)] })],
-                TopicsOf(recorded));
-            var ours = Settle(Assignors[assignor], group);
-            var javas = AssignmentOf(recorded);
+                [.. recorded.Members.Select(member => CreateSubscription(member) with { Owned = [.. (member.Assigned ?? []).Select(ParsePartition)] })],
+                CreateTopics(recorded));
+            var ours = RunRebalance(Assignors[assignor], group);
+            var javas = ParseAssignment(recorded);
             // The first round of a cooperative rebalance does not show where the withheld partitions will go.
             if (javas.Values.Sum(partitions => partitions.Count) == group.Partitions.Count)
             {
@@ -74,7 +74,7 @@ public sealed partial class AssignorTests
     {
         foreach (var member in Cases.Where(item => item.Assignor == assignor).SelectMany(item => item.Members))
         {
-            var data = Assignors[assignor].UserData(member.Assigned?.Select(PartitionOf).ToList(), member.Generation);
+            var data = Assignors[assignor].UserData(member.Assigned?.Select(ParsePartition).ToList(), member.Generation);
             Assert.Equal(member.Data, data is null ? null : Convert.ToHexStringLower(data));
         }
     }
@@ -87,7 +87,7 @@ public sealed partial class AssignorTests
         Assert.Equal([1, 1], shares.Values.Select(share => share.Count));
     }
 
-    private static MemberSubscription SubscriptionOf(Member member)
+    private static MemberSubscription CreateSubscription(Member member)
     {
         var owned = member.Data is { Length: 8 } ? member.Assigned : null;
         return new(member.Id, member.Topics)
@@ -96,18 +96,18 @@ public sealed partial class AssignorTests
             Rack = member.Rack,
             Generation = member.Generation,
             UserData = member.Data is null ? null : Convert.FromHexString(member.Data),
-            Owned = [.. (owned ?? []).Select(PartitionOf)],
+            Owned = [.. (owned ?? []).Select(ParsePartition)],
         };
     }
 
-    private static Dictionary<string, AssignableTopic> TopicsOf(Case recorded) => recorded.Topics.Where(topic => topic.Value > 0).ToDictionary(topic => topic.Key, topic => new AssignableTopic(topic.Value)
+    private static Dictionary<string, AssignableTopic> CreateTopics(Case recorded) => recorded.Topics.Where(topic => topic.Value > 0).ToDictionary(topic => topic.Key, topic => new AssignableTopic(topic.Value)
     {
         Racks = recorded.Racks is null
             ? null
             : [.. Enumerable.Range(0, topic.Value).Select(partition => recorded.Racks[$"{topic.Key}-{partition}"].ToHashSet())],
     });
 
-    private static TopicPartition PartitionOf(string text)
+    private static TopicPartition ParsePartition(string text)
     {
         if (!TopicPartition.TryParse(text, out var partition))
         {
@@ -117,6 +117,6 @@ public sealed partial class AssignorTests
         return partition;
     }
 
-    private static Dictionary<string, List<TopicPartition>> AssignmentOf(Case recorded) =>
-        recorded.Shares.ToDictionary(member => member.Key, member => member.Value.Select(PartitionOf).ToList());
+    private static Dictionary<string, List<TopicPartition>> ParseAssignment(Case recorded) =>
+        recorded.Shares.ToDictionary(member => member.Key, member => member.Value.Select(ParsePartition).ToList());
 }

@@ -19,7 +19,7 @@ public sealed partial class AssignorTests
             if (group.Partitions.Count <= 7)
             {
                 var best = group.AllAssignments([.. group.Partitions.Select(partition => new[] { partition })]).Min(group.CostOf);
-                Assert.Equal((seed, best), (seed, group.CostOf(Settle(Assignors[assignor], group))));
+                Assert.Equal((seed, best), (seed, group.CostOf(RunRebalance(Assignors[assignor], group))));
             }
         }
     }
@@ -30,7 +30,7 @@ public sealed partial class AssignorTests
         for (var seed = 0; seed < Seeds; seed++)
         {
             var group = RandomGroup(Assignor.Range, new Random(seed), maxMembers: 3, maxTopics: 4, maxPartitions: 5);
-            var assignment = Settle(Assignor.Range, group);
+            var assignment = RunRebalance(Assignor.Range, group);
             foreach (var part in group.CoPartitioned())
             {
                 var units = part.Partitions.GroupBy(partition => partition.Partition, (_, unit) => unit.ToArray()).ToList();
@@ -52,12 +52,12 @@ public sealed partial class AssignorTests
         for (var seed = 0; seed < Seeds / 10; seed++)
         {
             var group = RandomGroup(assignor, new Random(seed), maxMembers: 30, maxTopics: 12, maxPartitions: 40);
-            var assignment = Settle(assignor, group);
+            var assignment = RunRebalance(assignor, group);
             var reversed = new Group(
                 [.. group.Members.Select(member => member with { Topics = [.. member.Topics.Reverse()] }).Reverse()],
                 group.Topics.Reverse().ToDictionary());
-            Assert.Equal((seed, Print(assignment)), (seed, Print(Settle(assignor, reversed))));
-            Assert.Equal((seed, Print(assignment)), (seed, Print(assignor.Assign(group.MembersAfter(assignor, assignment), group.Topics))));
+            Assert.Equal((seed, FormatAssignment(assignment)), (seed, FormatAssignment(RunRebalance(assignor, reversed))));
+            Assert.Equal((seed, FormatAssignment(assignment)), (seed, FormatAssignment(assignor.Assign(group.MembersAfter(assignor, assignment), group.Topics))));
         }
     }
 
@@ -79,11 +79,11 @@ public sealed partial class AssignorTests
                 _ => [names[member], names[(member + 1) % names.Length]],
             }))],
             topics);
-        var first = Settle(assignor, group);
+        var first = RunRebalance(assignor, group);
         Assert.All(first.Values, partitions => Assert.Equal(50, partitions.Count));
 
         var grown = new Group([.. group.MembersAfter(assignor, first), new("new", names)], topics);
-        var second = Settle(assignor, grown);
+        var second = RunRebalance(assignor, grown);
         Assert.All(second.Values, partitions => Assert.InRange(partitions.Count, 49, 50));
         Assert.Equal(49, second.Sum(member => member.Value.Count(partition => grown.OwnerOf(partition) != member.Key)));
     }
@@ -93,8 +93,8 @@ public sealed partial class AssignorTests
     {
         var topics = new Dictionary<string, AssignableTopic> { ["busy"] = new(12), ["quiet"] = new(12) };
         var group = new Group([new("a", [.. topics.Keys]), new("b", [.. topics.Keys])], topics);
-        var grown = new Group([.. group.MembersAfter(Assignor.Sticky, Settle(Assignor.Sticky, group)), new("c", [.. topics.Keys])], topics);
-        Assert.All(Settle(Assignor.Sticky, grown).Values, partitions => Assert.Equal(4, partitions.Count(partition => partition.Topic == "busy")));
+        var grown = new Group([.. group.MembersAfter(Assignor.Sticky, RunRebalance(Assignor.Sticky, group)), new("c", [.. topics.Keys])], topics);
+        Assert.All(RunRebalance(Assignor.Sticky, grown).Values, partitions => Assert.Equal(4, partitions.Count(partition => partition.Topic == "busy")));
     }
 
     [Fact]
@@ -111,7 +111,7 @@ public sealed partial class AssignorTests
     }
 
     /// <summary>Runs a rebalance, in two rounds if it is cooperative, and checks that every partition ends at exactly one subscriber.</summary>
-    private static Dictionary<string, List<TopicPartition>> Settle(Assignor assignor, Group group)
+    private static Dictionary<string, List<TopicPartition>> RunRebalance(Assignor assignor, Group group)
     {
         var assignment = assignor.Assign(group.Members, group.Topics);
         if (assignor.IsCooperative)
@@ -156,14 +156,14 @@ public sealed partial class AssignorTests
             var claimed = names.SelectMany(_ => Enumerable.Range(0, maxPartitions), (topic, partition) => new TopicPartition(topic, partition))
                 .Where(_ => assignor != Assignor.Range && random.Next(count) == 0).ToList();
             var member = new MemberSubscription($"m{number}", [.. names.Where(_ => isUniform || random.Next(2) == 0)]);
-            return Owning(assignor, member with { Rack = Racks[random.Next(Racks.Length)] }, claimed, random.Next(3));
+            return WithOwnedPartitions(assignor, member with { Rack = Racks[random.Next(Racks.Length)] }, claimed, random.Next(3));
         }
     }
 
-    private static MemberSubscription Owning(Assignor assignor, MemberSubscription member, List<TopicPartition> partitions, int generation) =>
+    private static MemberSubscription WithOwnedPartitions(Assignor assignor, MemberSubscription member, List<TopicPartition> partitions, int generation) =>
         member with { Owned = partitions, Generation = generation, UserData = assignor.UserData(partitions, generation) };
 
-    private static string Print(Dictionary<string, List<TopicPartition>> assignment) =>
+    private static string FormatAssignment(Dictionary<string, List<TopicPartition>> assignment) =>
         string.Join('\n', assignment.OrderBy(member => member.Key, StringComparer.Ordinal).Select(
             member => $"{member.Key}: {string.Join(' ', member.Value.Select(partition => $"{partition}").Order(StringComparer.Ordinal))}"));
 
@@ -171,7 +171,7 @@ public sealed partial class AssignorTests
     private sealed class Group(List<MemberSubscription> members, Dictionary<string, AssignableTopic> topics)
     {
         /// <summary>For each claimed partition, the only member with the latest claim; null if there are several.</summary>
-        private readonly Dictionary<TopicPartition, (int Generation, string? Member)> _owners = OwnersOf(members);
+        private readonly Dictionary<TopicPartition, (int Generation, string? Member)> _owners = FindOwners(members);
 
         private HashSet<string>? _racks;
 
@@ -190,7 +190,7 @@ public sealed partial class AssignorTests
         public string? OwnerOf(TopicPartition partition) => _owners.GetValueOrDefault(partition).Member;
 
         public List<MemberSubscription> MembersAfter(Assignor assignor, Dictionary<string, List<TopicPartition>> assignment) =>
-            members.ConvertAll(member => Owning(assignor, member, assignment[member.MemberId], generation: 100));
+            members.ConvertAll(member => WithOwnedPartitions(assignor, member, assignment[member.MemberId], generation: 100));
 
         public IEnumerable<Group> CoPartitioned() => topics.GroupBy(
             topic => (topic.Value.Partitions, string.Join(' ', SubscribersOf(topic.Key))), (_, alike) => new Group(members, alike.ToDictionary()));
@@ -230,7 +230,7 @@ public sealed partial class AssignorTests
                 select new Dictionary<string, List<TopicPartition>>(rest) { [member] = [.. rest[member], .. units[0]] };
         }
 
-        private static Dictionary<TopicPartition, (int Generation, string? Member)> OwnersOf(List<MemberSubscription> members)
+        private static Dictionary<TopicPartition, (int Generation, string? Member)> FindOwners(List<MemberSubscription> members)
         {
             var owners = new Dictionary<TopicPartition, (int Generation, string? Member)>();
             foreach (var member in members.OrderBy(member => member.Generation))

@@ -25,10 +25,10 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
     {
         CreateTopic("stay", 4);
         await using var first = Client.CreateConsumer<string, int>("stayers", Cooperative);
-        first.Subscribe(["stay"], Noting("first"));
+        first.Subscribe(["stay"], CreateRecordingCallbacks("first"));
         await ReadToAsync(first, () => first.Assignment.Count == 4, "all partitions");
         await using var second = Client.CreateConsumer<string, int>("stayers", Cooperative);
-        second.Subscribe(["stay"], Noting("second"));
+        second.Subscribe(["stay"], CreateRecordingCallbacks("second"));
         var reading = ReadToAsync(second, () => second.Assignment.Count == 2, "half of the partitions");
         await ReadDuringAsync(first, reading, "the second member");
         Assert.Equal(4, first.Assignment.Concat(second.Assignment).Distinct().Count());
@@ -142,7 +142,7 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
         await SendAsync("slow", 0, 0, 3);
         await using var slow = Client.CreateConsumer<string, int>(
             "sloths", Quick with { MaxPollInterval = TimeSpan.FromMilliseconds(400), AutoCommitInterval = TimeSpan.Zero });
-        slow.Subscribe(["slow"], Noting("slow"));
+        slow.Subscribe(["slow"], CreateRecordingCallbacks("slow"));
         var record = await slow.NextAsync(Deadline);
         // A stall may cost it its place at other moments too.
         var before = _events.Count;
@@ -166,7 +166,7 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
         CreateTopic("names", 2);
         var options = Quick with { SessionTimeout = TimeSpan.FromMinutes(5) };
         await using var other = Client.CreateConsumer<string, int>("named", options);
-        other.Subscribe(["names"], Noting("other"));
+        other.Subscribe(["names"], CreateRecordingCallbacks("other"));
         var member = Client.CreateConsumer<string, int>(["names"], "named", options with { InstanceId = "one" });
         var joining = ReadToAsync(member, () => member.Assignment.Count == 1, "one partition");
         await ReadToAsync(other, () => _events.LastOrDefault() == "other assigned 1", "the other partition", after: joining);
@@ -282,21 +282,21 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
         {
             Revoked = _ => Server.WhenAsync(
                 async () => _events.Count > 0 || (await Client.Admin.DescribeGroupAsync(group, cancellation: Deadline)).Members.Count == 0),
-            Lost = partitions => Note($"lost {partitions.Count(partition => partition.Topic == kept)}"),
-            Shared = () => Task.WhenAll(Note("shared"), reading.CancelAsync()),
+            Lost = partitions => RecordEvent($"lost {partitions.Count(partition => partition.Topic == kept)}"),
+            Shared = () => Task.WhenAll(RecordEvent("shared"), reading.CancelAsync()),
         });
         await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await consumer.NextAsync(reading.Token));
         Assert.Equal(["lost 1", "shared"], _events.Take(2));
     }
 
-    private RebalanceCallbacks Noting(string name) => new()
+    private RebalanceCallbacks CreateRecordingCallbacks(string name) => new()
     {
-        Assigned = partitions => Note($"{name} assigned {partitions.Count}"),
-        Revoked = partitions => Note($"{name} revoked {partitions.Count}"),
-        Lost = partitions => Note($"{name} lost {partitions.Count}"),
+        Assigned = partitions => RecordEvent($"{name} assigned {partitions.Count}"),
+        Revoked = partitions => RecordEvent($"{name} revoked {partitions.Count}"),
+        Lost = partitions => RecordEvent($"{name} lost {partitions.Count}"),
     };
 
-    private Task Note(string description)
+    private Task RecordEvent(string description)
     {
         _events.Add(description);
         return Task.CompletedTask;

@@ -117,7 +117,7 @@ public sealed class CommitDuringRebalanceTests
             GenerationId = Interlocked.Increment(ref _joins),
             ProtocolName = "cooperative-sticky",
         },
-        SyncGroupRequest => new SyncGroupResponse { Assignment = GroupMessages.Assignment([Partition]) },
+        SyncGroupRequest => new SyncGroupResponse { Assignment = GroupMessages.EncodeAssignment([Partition]) },
         HeartbeatRequest beat =>
             new HeartbeatResponse { ErrorCode = _isRebalancing && beat.GenerationId == 1 ? ErrorCode.RebalanceInProgress : ErrorCode.None },
         OffsetFetchRequest => new OffsetFetchResponse(),

@@ -33,11 +33,11 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         _brokers.OnFetch = (broker, offset, rack) => (broker, offset) switch
         {
             (Leader, 0) => new() { PreferredReadReplica = rack == "near" ? Follower : -1 },
-            (Follower, 0) => new() { Records = Numbers(0, epoch: 1), HighWatermark = 2 },
+            (Follower, 0) => new() { Records = CreateBatch(0, epoch: 1), HighWatermark = 2 },
             (Follower, _) => new() { ErrorCode = ErrorCode.OffsetOutOfRange },
-            _ => new() { Records = Numbers(offset, epoch: 1), HighWatermark = 2 },
+            _ => new() { Records = CreateBatch(offset, epoch: 1), HighWatermark = 2 },
         };
-        await using var consumer = Consumer(new ConsumerOptions { Rack = "near" });
+        await using var consumer = CreateConsumer(new ConsumerOptions { Rack = "near" });
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
         Assert.Equal(0, (await consumer.NextAsync(_deadline)).Value);
         Assert.Equal(1, (await consumer.NextAsync(_deadline)).Value);
@@ -50,10 +50,10 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         var epoch = 1;
         _brokers.Epoch = () => epoch;
         _brokers.OnFetch = (_, offset, _) => offset < 3 || epoch == 2
-            ? new() { Records = Numbers(offset, epoch), HighWatermark = 9 }
+            ? new() { Records = CreateBatch(offset, epoch), HighWatermark = 9 }
             : new() { ErrorCode = ErrorCode.NotLeaderOrFollower };
         _brokers.EndOf = asked => asked == 1 ? 2 : -1;
-        await using var consumer = Consumer(new ConsumerOptions());
+        await using var consumer = CreateConsumer(new ConsumerOptions());
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
         for (var offset = 0; offset < 3; offset++) Assert.Equal(offset, (await consumer.NextAsync(_deadline)).Offset);
         epoch = 2;
@@ -73,12 +73,12 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
             if (Volatile.Read(ref epoch) == 2)
             {
                 isCut.TrySetResult();
-                return new() { Records = Numbers(offset, epoch: offset < 3 ? 1 : 2), HighWatermark = 9 };
+                return new() { Records = CreateBatch(offset, epoch: offset < 3 ? 1 : 2), HighWatermark = 9 };
             }
 
-            return offset == 0 ? new() { Records = All(0, 1, 2, 3, 4), HighWatermark = 5 } : new() { HighWatermark = 5 };
+            return offset == 0 ? new() { Records = CreateBatches(0, 1, 2, 3, 4), HighWatermark = 5 } : new() { HighWatermark = 5 };
         };
-        await using var consumer = Consumer(new ConsumerOptions());
+        await using var consumer = CreateConsumer(new ConsumerOptions());
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
         Assert.Equal(0, (await consumer.NextAsync(_deadline)).Offset);
         Volatile.Write(ref epoch, 2);
@@ -89,9 +89,9 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     [Fact]
     public async Task A_seek_counts_though_the_log_is_found_to_be_cut_meanwhile()
     {
-        await using var consumer = Consumer(new ConsumerOptions());
+        await using var consumer = CreateConsumer(new ConsumerOptions());
         _brokers.Epoch = () => 2;
-        _brokers.OnFetch = (_, offset, _) => new() { Records = Numbers(offset, epoch: 2), HighWatermark = 9 };
+        _brokers.OnFetch = (_, offset, _) => new() { Records = CreateBatch(offset, epoch: 2), HighWatermark = 9 };
         var hasMoved = false;
         _brokers.EndOf = _ =>
         {
@@ -99,7 +99,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
             hasMoved = true;
             return 5;
         };
-        await _cluster.TopicAsync(Partition.Topic, _deadline);
+        await _cluster.GetTopicAsync(Partition.Topic, _deadline);
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 7 });
         consumer.Seek(Partition, 7, leaderEpoch: 1);
         Assert.Equal(1, (await consumer.NextAsync(_deadline)).Offset);
@@ -110,8 +110,8 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     {
         var called = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var end = new TaskCompletionSource();
-        _brokers.OnFetch = (_, offset, _) => new() { Records = Numbers(offset, epoch: 1), HighWatermark = 9 };
-        await using var consumer = Consumer(new ConsumerOptions());
+        _brokers.OnFetch = (_, offset, _) => new() { Records = CreateBatch(offset, epoch: 1), HighWatermark = 9 };
+        await using var consumer = CreateConsumer(new ConsumerOptions());
         consumer.Subscribe([Partition.Topic], new RebalanceCallbacks
         {
             Assigned = _ =>
@@ -135,8 +135,8 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     [Fact]
     public async Task A_record_that_cannot_be_read_is_not_committed_before_the_application_hears_of_it()
     {
-        _brokers.OnFetch = (_, offset, _) => offset == 0 ? new() { Records = All(0, -1, 2), HighWatermark = 3 } : new() { HighWatermark = 3 };
-        await using var consumer = Consumer(new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero }, group: "g");
+        _brokers.OnFetch = (_, offset, _) => offset == 0 ? new() { Records = CreateBatches(0, -1, 2), HighWatermark = 3 } : new() { HighWatermark = 3 };
+        await using var consumer = CreateConsumer(new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero }, group: "g");
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
         Assert.Equal(0, Assert.Single(await consumer.NextBatchAsync(_deadline)).Offset);
         await consumer.CommitAsync(_deadline);
@@ -156,7 +156,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         var isNoted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _brokers.OnFetch = (_, offset, _) =>
         {
-            if (offset == 0) return new() { Records = All(0, 1, 2), HighWatermark = 3 };
+            if (offset == 0) return new() { Records = CreateBatches(0, 1, 2), HighWatermark = 3 };
             if (!Volatile.Read(ref isRead)) return new() { HighWatermark = 3 };
             Volatile.Write(ref isRejected, true);
             return new() { ErrorCode = ErrorCode.TopicAuthorizationFailed };
@@ -206,8 +206,8 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     [Fact]
     public async Task A_record_that_cannot_be_read_is_not_notified_of_when_the_application_has_gone_elsewhere()
     {
-        _brokers.OnFetch = (_, offset, _) => offset == 0 ? new() { Records = All(0, -1, 2), HighWatermark = 3 } : new() { HighWatermark = 3 };
-        await using var consumer = Consumer(new ConsumerOptions());
+        _brokers.OnFetch = (_, offset, _) => offset == 0 ? new() { Records = CreateBatches(0, -1, 2), HighWatermark = 3 } : new() { HighWatermark = 3 };
+        await using var consumer = CreateConsumer(new ConsumerOptions());
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
         Assert.Equal(0, Assert.Single(await consumer.NextBatchAsync(_deadline)).Offset);
         consumer.Seek(Partition, 0);
@@ -219,11 +219,11 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     {
         _brokers.OnFetch = (_, offset, _) => offset switch
         {
-            0 => new() { Records = All(0, -2), HighWatermark = 2 },
-            1 => new() { Records = All(-2), HighWatermark = 2 },
+            0 => new() { Records = CreateBatches(0, -2), HighWatermark = 2 },
+            1 => new() { Records = CreateBatches(-2), HighWatermark = 2 },
             _ => new() { HighWatermark = 2 },
         };
-        var consumer = Consumer(new ConsumerOptions(), group: "g");
+        var consumer = CreateConsumer(new ConsumerOptions(), group: "g");
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
         Assert.Equal(0, Assert.Single(await consumer.NextBatchAsync(_deadline)).Offset);
         await consumer.DisposeAsync();
@@ -235,8 +235,8 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     {
         _brokers.Epoch = () => 2;
         _brokers.EndOf = _ => 5;
-        await using var consumer = Consumer(new ConsumerOptions { OffsetReset = OffsetReset.None });
-        await _cluster.TopicAsync(Partition.Topic, _deadline);
+        await using var consumer = CreateConsumer(new ConsumerOptions { OffsetReset = OffsetReset.None });
+        await _cluster.GetTopicAsync(Partition.Topic, _deadline);
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 7 });
         consumer.Seek(Partition, 7, leaderEpoch: 1);
         var lost = await Assert.ThrowsAsync<OffsetLostException>(async () => await consumer.NextAsync(_deadline));
@@ -246,8 +246,8 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     [Fact]
     public async Task A_damaged_batch_is_asked_for_again_until_the_application_leaves_it_out()
     {
-        _brokers.OnFetch = (_, offset, _) => new() { Records = Numbers(offset, epoch: 1, isDamaged: offset == 0), HighWatermark = 2 };
-        await using var consumer = Consumer(new ConsumerOptions());
+        _brokers.OnFetch = (_, offset, _) => new() { Records = CreateBatch(offset, epoch: 1, isDamaged: offset == 0), HighWatermark = 2 };
+        await using var consumer = CreateConsumer(new ConsumerOptions());
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
         await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextAsync(_deadline));
         var damaged = await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextAsync(_deadline));
@@ -257,7 +257,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     }
 
     /// <summary>A batch of one record, whose value is its offset.</summary>
-    private static Records Numbers(long offset, int epoch, bool isDamaged = false)
+    private static Records CreateBatch(long offset, int epoch, bool isDamaged = false)
     {
         using var builder = new RecordBatchBuilder();
         var value = new byte[sizeof(int)];
@@ -273,7 +273,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     /// <summary>
     /// One batch for each record from offset 0 on. Below zero: -1 for a value that is no number, -2 for a damaged batch, which lies at offset 1.
     /// </summary>
-    private static Records All(params int[] numbers)
+    private static Records CreateBatches(params int[] numbers)
     {
         var all = new List<byte>();
         foreach (var number in numbers)
@@ -282,8 +282,8 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
             var batch = number switch
             {
                 -1 => builder.Add(0, null, [1]).Build(),
-                -2 => Numbers(1, epoch: 1, isDamaged: true).Memory.ToArray(),
-                _ => Numbers(Math.Abs(number), epoch: 1).Memory.ToArray(),
+                -2 => CreateBatch(1, epoch: 1, isDamaged: true).Memory.ToArray(),
+                _ => CreateBatch(Math.Abs(number), epoch: 1).Memory.ToArray(),
             };
             RecordBatchHeader.SetBaseOffset(batch, number < 0 ? 1 : number);
             all.AddRange(batch);
@@ -292,7 +292,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         return new Records(all.ToArray());
     }
 
-    private Consumer<string, int> Consumer(ConsumerOptions options, string? group = null) =>
+    private Consumer<string, int> CreateConsumer(ConsumerOptions options, string? group = null) =>
         new(_cluster, group, options, Serdes.For<string>(), Serdes.For<int>());
 
     private sealed class TwoBrokers : ITransport

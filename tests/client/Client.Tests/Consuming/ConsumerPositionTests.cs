@@ -220,8 +220,8 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
     public async Task Records_of_aborted_transactions_are_left_out_for_readers_of_committed_ones()
     {
         CreateTopic("money", 1);
-        Transaction("money", "aborted", commit: false);
-        Transaction("money", "committed", commit: true);
+        WriteTransaction("money", "aborted", commit: false);
+        WriteTransaction("money", "committed", commit: true);
         await using var committed = Client.CreateConsumer<byte[], string>(["money"], group: null, new ConsumerOptions { ReadCommitted = true });
         Assert.Equal("committed", (await committed.NextAsync(Deadline)).Value);
         await using var all = Client.CreateConsumer<byte[], string>(["money"], group: null);
@@ -229,7 +229,7 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
         Assert.Equal("committed", (await all.NextAsync(Deadline)).Value);
     }
 
-    private void Transaction(string topic, string value, bool commit)
+    private void WriteTransaction(string topic, string value, bool commit)
     {
         var find = Ask<FindCoordinatorResponse>(ApiKey.FindCoordinator, 4, new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = ["payer"] });
         Assert.NotEqual(ErrorCode.TransactionalIdAuthorizationFailed, find.Coordinators[0].ErrorCode);

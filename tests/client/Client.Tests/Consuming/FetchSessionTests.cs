@@ -73,7 +73,7 @@ public sealed class FetchSessionTests
 
     private string Fill(IReadOnlyList<PartitionPosition> wanted, Guid id = default)
     {
-        var view = ClusterView.Of(new MetadataResponse
+        var view = ClusterView.FromResponse(new MetadataResponse
         {
             Topics =
             [
@@ -86,7 +86,7 @@ public sealed class FetchSessionTests
             ],
         });
         var request = new FetchRequest();
-        _session.Fill(request, wanted, view, MaxBytes);
+        _session.FillRequest(request, wanted, view, MaxBytes);
         var named = request.Topics.SelectMany(
             topic => topic.Partitions.Select(partition => $" {topic.Topic}-{partition.Partition}@{partition.FetchOffset}"));
         var forgotten = request.ForgottenTopicsData.SelectMany(topic => topic.Partitions.Select(partition => $" without {topic.Topic}-{partition}"));

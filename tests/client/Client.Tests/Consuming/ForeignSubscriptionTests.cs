@@ -57,7 +57,7 @@ public sealed class ForeignSubscriptionTests
         await using var consumer = client.CreateConsumer<string, int>([ModelBrokers.Topic], "group");
         var reading = consumer.NextBatchAsync(stopping.Token).AsTask();
         var shares = (await shared.Task.WaitAsync(stopping.Token)).Assignments.ToDictionary(
-            assignment => assignment.MemberId, assignment => GroupMessages.PartitionsOf(assignment.Assignment).Count);
+            assignment => assignment.MemberId, assignment => GroupMessages.DecodeAssignment(assignment.Assignment).Count);
         Assert.Equal((1, 1, 0), (shares["leader"], shares["incomplete"], shares.GetValueOrDefault("damaged")));
         Assert.Equal(1, joined);
         await stopping.CancelAsync();

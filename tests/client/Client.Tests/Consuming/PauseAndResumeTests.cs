@@ -28,7 +28,7 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        await _cluster.TopicAsync(Idle.Topic, _deadline);
+        await _cluster.GetTopicAsync(Idle.Topic, _deadline);
         _consumer.Assign(new Dictionary<TopicPartition, long> { [Idle] = 0, [Busy] = 0 });
     }
 
@@ -45,7 +45,7 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
         _consumer.Resume(Busy);
         for (var offset = 0; offset < 3; offset++)
         {
-            var next = await NextAsync(Busy);
+            var next = await ExpectFetchAsync(Busy);
             Assert.NotSame(held.Connection, next.Connection);
             next.Respond(Busy, offset);
             Assert.Equal(offset, (await _consumer.NextAsync(_deadline)).Offset);
@@ -55,9 +55,9 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
     [Fact]
     public async Task Neither_does_a_partition_after_a_seek()
     {
-        await NextAsync(Idle, Busy);
+        await ExpectFetchAsync(Idle, Busy);
         _consumer.Seek(Busy, 7);
-        (await NextAsync(Busy)).Respond(Busy, 7);
+        (await ExpectFetchAsync(Busy)).Respond(Busy, 7);
         Assert.Equal(7, (await _consumer.NextAsync(_deadline)).Offset);
     }
 
@@ -68,7 +68,7 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
     {
         var held = await HoldWithoutBusyAsync();
         _consumer.Resume(Busy);
-        var extra = await NextAsync(Busy);
+        var extra = await ExpectFetchAsync(Busy);
         Assert.Equal((MaxWaitMs / 50, -1), (extra.Request.MaxWaitMs, extra.Request.SessionEpoch));
         if (isHeldCompletedFirst)
         {
@@ -79,7 +79,7 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
         else
         {
             extra.Respond();
-            extra = await NextAsync(Busy);
+            extra = await ExpectFetchAsync(Busy);
             held.Respond();
             extra.Respond();
         }
@@ -98,15 +98,15 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
 
     private async Task<Fetch> HoldWithoutBusyAsync()
     {
-        var first = await NextAsync(Idle, Busy);
+        var first = await ExpectFetchAsync(Idle, Busy);
         _consumer.Pause(Busy);
         first.Respond();
-        var held = await NextAsync(Idle);
+        var held = await ExpectFetchAsync(Idle);
         Assert.Equal(MaxWaitMs, held.Request.MaxWaitMs);
         return held;
     }
 
-    private async Task<Fetch> NextAsync(params TopicPartition[] expected)
+    private async Task<Fetch> ExpectFetchAsync(params TopicPartition[] expected)
     {
         var fetch = await _broker.Fetches.Reader.ReadAsync(_deadline);
         Assert.Equal(expected.Select(partition => partition.Partition), fetch.Partitions);

@@ -20,7 +20,7 @@ public sealed class FlowControlTests
     {
         var random = new Random(seed);
         var outgoing = new OutgoingPieces(Send, int.MaxValue);
-        var frames = Enumerable.Range(0, 50).Select(_ => Frame(random, random.Next(4) == 0 ? random.Next(4, 3_000_000) : random.Next(4, 2000)))
+        var frames = Enumerable.Range(0, 50).Select(_ => CreateFrame(random, random.Next(4) == 0 ? random.Next(4, 3_000_000) : random.Next(4, 2000)))
             .ToList();
         foreach (var frame in frames)
         {
@@ -112,7 +112,7 @@ public sealed class FlowControlTests
         _sending.Notify();
     }
 
-    private static byte[] Frame(Random random, int length)
+    private static byte[] CreateFrame(Random random, int length)
     {
         var frame = new byte[sizeof(int) + length];
         random.NextBytes(frame);

@@ -36,7 +36,7 @@ public sealed class GatewayRequestTests
         await using var gateway = GatewayInTest.With((_, request) =>
         {
             seen.Enqueue(((ProduceRequest)request).TimeoutMs);
-            return LaterAsync(new ProduceResponse());
+            return RespondAfterYieldAsync(new ProduceResponse());
         });
         await using var connection = await gateway.ConnectAsync();
         var batch = new byte[100_000];
@@ -192,7 +192,7 @@ public sealed class GatewayRequestTests
         return new FetchResponse();
     }
 
-    private static async ValueTask<IResponseMessage?> LaterAsync(IResponseMessage response)
+    private static async ValueTask<IResponseMessage?> RespondAfterYieldAsync(IResponseMessage response)
     {
         await Task.Yield();
         return response;

@@ -15,7 +15,7 @@ public sealed partial class HostedConsumerTests
     {
         await SendAsync("reborn", 1);
         // One record fills the partition, so the consumer does not fetch it while the handler works.
-        var begun = Signal();
+        var begun = CreateSignal();
         var paused = Quick with { MaxPartitionBytes = 1, MaxWait = TimeSpan.FromMilliseconds(1) };
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
             "reborn",
@@ -70,7 +70,7 @@ public sealed partial class HostedConsumerTests
     public async Task A_handler_that_fails_because_the_host_stops_makes_no_dead_letter()
     {
         await SendAsync("cut", 1, 2);
-        var begun = Signal();
+        var begun = CreateSignal();
         using (var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
             "cut",
             group: "cut",
@@ -99,8 +99,8 @@ public sealed partial class HostedConsumerTests
         await Observer.Admin.CreateTopicAsync("hungry", partitions: 3, cancellation: Deadline);
         await Observer.SendAsync("hungry", "key", 0, partition: 0, cancellation: Deadline);
         await Observer.SendAsync("hungry", "key", 1, partition: 1, cancellation: Deadline);
-        var failing = Signal();
-        var fed = Signal();
+        var failing = CreateSignal();
+        var fed = CreateSignal();
         var backoff = TimeSpan.FromMilliseconds(1);
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
             "hungry",
@@ -141,9 +141,9 @@ public sealed partial class HostedConsumerTests
         await SendAsync("gone", 1);
         using var host = await StartWatchedAsync("gone");
         await WhenCommittedAsync("gone", 1);
-        await UntilHealthAsync(host, HealthStatus.Healthy);
+        await WaitForHealthAsync(host, HealthStatus.Healthy);
         await Observer.Admin.DeleteTopicAsync("gone", Deadline);
-        await UntilHealthAsync(host, HealthStatus.Degraded, "'gone' does not exist");
+        await WaitForHealthAsync(host, HealthStatus.Degraded, "'gone' does not exist");
         await host.StopAsync(Deadline);
     }
 
@@ -151,18 +151,18 @@ public sealed partial class HostedConsumerTests
     public async Task The_health_check_tells_of_a_rebalance_that_another_member_holds_up()
     {
         using var host = await StartWatchedAsync("held");
-        await UntilHealthAsync(host, HealthStatus.Healthy);
+        await WaitForHealthAsync(host, HealthStatus.Healthy);
         await SendAsync("held-other", 1);
         // This member reads once and then works, so it never joins again.
         await using (var busy = Observer.CreateConsumer<string, int>(["held-other"], "held", Quick))
         {
             await busy.NextAsync(Deadline);
-            await UntilHealthAsync(host, HealthStatus.Healthy);
+            await WaitForHealthAsync(host, HealthStatus.Healthy);
             await Observer.Admin.CreatePartitionsAsync("held", 2, Deadline);
-            await UntilHealthAsync(host, HealthStatus.Degraded, "rebalance");
+            await WaitForHealthAsync(host, HealthStatus.Degraded, "rebalance");
         }
 
-        await UntilHealthAsync(host, HealthStatus.Healthy);
+        await WaitForHealthAsync(host, HealthStatus.Healthy);
         await host.StopAsync(Deadline);
     }
 
@@ -179,9 +179,9 @@ public sealed partial class HostedConsumerTests
         await transaction.AddPositionsAsync(reader, Deadline);
 
         using var host = await StartWatchedAsync("pending");
-        await UntilHealthAsync(host, HealthStatus.Degraded, "pending-0 cannot be fetched");
+        await WaitForHealthAsync(host, HealthStatus.Degraded, "pending-0 cannot be fetched");
         await transaction.CommitAsync(Deadline);
-        await UntilHealthAsync(host, HealthStatus.Healthy);
+        await WaitForHealthAsync(host, HealthStatus.Healthy);
         await host.StopAsync(Deadline);
     }
 
@@ -189,8 +189,8 @@ public sealed partial class HostedConsumerTests
     public async Task Consumers_stop_side_by_side()
     {
         await SendAsync("abreast", 1);
-        var begun = new[] { Signal(), Signal() };
-        var cancelled = new[] { Signal(), Signal() };
+        var begun = new[] { CreateSignal(), CreateSignal() };
+        var cancelled = new[] { CreateSignal(), CreateSignal() };
         void Add(IServiceCollection services, int index) => services.AddMilenaConsumer<string, int>(
             "abreast",
             $"abreast-{index}",
@@ -217,8 +217,8 @@ public sealed partial class HostedConsumerTests
     public async Task A_consumer_that_stops_gives_up_its_commit_and_its_dead_letter_when_no_broker_responds()
     {
         await using var mortal = await MilenaTestBroker.StartAsync(cancellation: Deadline);
-        var sent = Signal();
-        var killed = Signal();
+        var sent = CreateSignal();
+        var killed = CreateSignal();
         var endless = TimeSpan.FromHours(1);
         var logs = new CapturedLogs { Heard = message => _ = message.StartsWith("Records wait", StringComparison.Ordinal) && killed.TrySetResult() };
         using var host = await StartAsync(services => services

@@ -37,7 +37,7 @@ public sealed partial class HostedConsumerTests
         Assert.Single(
             ofFirst.DistinctBy(entry => (entry.Record.TopicPartition, entry.Record.Offset, entry.Record.Timestamp, entry.Record.Headers.Count)));
         Assert.InRange(ofFirst[2].At - ofFirst[1].At, delay - TimeSpan.FromMilliseconds(2), TimeSpan.MaxValue);
-        Assert.Equal(("tiers", "0"), (Header(letter, "dead-letter.topic"), Header(letter, "dead-letter.offset")));
+        Assert.Equal(("tiers", "0"), (GetHeaderText(letter, "dead-letter.topic"), GetHeaderText(letter, "dead-letter.offset")));
         Assert.Equal(
             ["dead_letter", "handled", "retry_topic", "retry_topic"], meters.Tags("milena.client.processed.messages", "milena.outcome").Order());
     }

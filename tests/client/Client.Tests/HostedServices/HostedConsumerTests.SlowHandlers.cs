@@ -18,8 +18,8 @@ public sealed partial class HostedConsumerTests
         {
             Consumer = new ConsumerOptions { GroupProtocol = protocol, MaxPollInterval = interval, HeartbeatInterval = interval / 4 },
         };
-        var begun = Signal();
-        var done = Signal();
+        var begun = CreateSignal();
+        var done = CreateSignal();
         async Task HandleAsync(ConsumedRecord<string, int> record, IServiceProvider scope, CancellationToken stopping)
         {
             _events.Add($"{record.Value}");
@@ -51,7 +51,7 @@ public sealed partial class HostedConsumerTests
     {
         await SendAsync(how, 1);
         var attempts = new BlockingCollection<CancellationToken>();
-        var end = Signal();
+        var end = CreateSignal();
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
             how,
             group: how,
@@ -66,9 +66,9 @@ public sealed partial class HostedConsumerTests
         var letter = await dead.NextAsync(Deadline);
         end.SetResult();
         await host.StopAsync(Deadline);
-        Assert.StartsWith("System.TimeoutException: The handler has not ended", Header(letter, "dead-letter.error"), StringComparison.Ordinal);
+        Assert.StartsWith("System.TimeoutException: The handler has not ended", GetHeaderText(letter, "dead-letter.error"), StringComparison.Ordinal);
         Assert.All([attempts.Take(Deadline), attempts.Take(Deadline)], token => Assert.True(token.IsCancellationRequested));
     }
 
-    private static TaskCompletionSource Signal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private static TaskCompletionSource CreateSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 }

@@ -53,14 +53,14 @@ public sealed partial class HostedConsumerTests
     public async Task The_health_check_names_a_record_that_holds_up_its_partition()
     {
         await SendAsync("sick", 1);
-        var repaired = Signal();
+        var repaired = CreateSignal();
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddHealthChecks().AddMilenaConsumers().Services
             .AddMilenaConsumer<string, int>("sick", "sick", (_, _, _) => FailUntilRepaired(), FastRetries));
-        await UntilHealthAsync(host, HealthStatus.Degraded, "Group sick: sick-0, offset 0");
+        await WaitForHealthAsync(host, HealthStatus.Degraded, "Group sick: sick-0, offset 0");
         repaired.SetResult();
-        await UntilHealthAsync(host, HealthStatus.Healthy);
+        await WaitForHealthAsync(host, HealthStatus.Healthy);
         await host.StopAsync(Deadline);
-        await UntilHealthAsync(host, HealthStatus.Unhealthy, "stopped");
+        await WaitForHealthAsync(host, HealthStatus.Unhealthy, "stopped");
 
         Task FailUntilRepaired()
         {
@@ -85,9 +85,9 @@ public sealed partial class HostedConsumerTests
             .AddHealthChecks().AddMilenaConsumers().Services.AddMilenaConsumer<string, int>("away", "away", (_, _, _) => Task.CompletedTask));
         foreach (var reason in new[] { $"No broker responds at {address}", $"does not respond at {address}" })
         {
-            await UntilHealthAsync(host, HealthStatus.Unhealthy, reason);
+            await WaitForHealthAsync(host, HealthStatus.Unhealthy, reason);
             await own.RestartAsync(cancellation: Deadline);
-            await UntilHealthAsync(host, HealthStatus.Healthy);
+            await WaitForHealthAsync(host, HealthStatus.Healthy);
             if (reason.StartsWith("No", StringComparison.Ordinal)) await own.KillAsync();
         }
 
@@ -99,7 +99,7 @@ public sealed partial class HostedConsumerTests
     }
 
     /// <summary>Polls, as the users of a health check do. It has no signal, because some of its findings come from elapsed time alone.</summary>
-    private Task UntilHealthAsync(IHost host, HealthStatus status, string reason = "") => Wait.UntilAsync(async () =>
+    private Task WaitForHealthAsync(IHost host, HealthStatus status, string reason = "") => Wait.UntilAsync(async () =>
     {
         var report = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Deadline);
         var entry = report.Entries["milena-consumers"];

@@ -13,7 +13,7 @@ public sealed partial class HostedConsumerTests
     {
         await Observer.SendAsync(topic, "key", "no number", Deadline);
         await SendAsync(topic, 2);
-        var done = Signal();
+        var done = CreateSignal();
         var options = new HostedConsumerOptions { RetryBackoff = TimeSpan.FromHours(1), RetryBackoffMax = TimeSpan.FromHours(1) };
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
             topic,
@@ -21,7 +21,7 @@ public sealed partial class HostedConsumerTests
             (_, _, _) => Task.FromResult(done.TrySetResult()),
             topic == "set-aside"
                 ? options with { DeadLetterTopic = "unreadable" }
-                : options with { OnUnreadable = (error, _, _) => NoteAsync(error) }));
+                : options with { OnUnreadable = (error, _, _) => RecordUnreadableAsync(error) }));
         await done.Task.WaitAsync(Deadline);
         await host.StopAsync(Deadline);
         Assert.Equal([2L], await CommittedAsync(topic));
@@ -38,10 +38,10 @@ public sealed partial class HostedConsumerTests
     public async Task A_record_is_not_unreadable_because_its_serde_cannot_fetch_something()
     {
         await SendAsync("fetching", 1);
-        var done = Signal();
+        var done = CreateSignal();
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
             "fetching", group: "fetchers", (_, _, _) => Task.FromResult(done.TrySetResult()),
-            FastRetries with { OnUnreadable = (error, _, _) => NoteAsync(error) },
+            FastRetries with { OnUnreadable = (error, _, _) => RecordUnreadableAsync(error) },
             values: new FailsToFetchOnce()));
         await done.Task.WaitAsync(Deadline);
         await host.StopAsync(Deadline);
@@ -56,12 +56,12 @@ public sealed partial class HostedConsumerTests
         var error = await Assert.ThrowsAsync<UnreadableRecordException>(
             async () => await Observer.ConsumeAsync<string, int>("loop", "loopers").FirstAsync(Deadline));
         Assert.Contains("onUnreadable", error.Message, StringComparison.Ordinal);
-        Assert.Equal(2, (await Observer.ConsumeAsync<string, int>("loop", "loopers", onUnreadable: NoteAsync).FirstAsync(Deadline)).Value);
+        Assert.Equal(2, (await Observer.ConsumeAsync<string, int>("loop", "loopers", onUnreadable: RecordUnreadableAsync).FirstAsync(Deadline)).Value);
         Assert.Equal(["no number"], _events);
         Assert.Equal([1L], await CommittedAsync("loopers"));
     }
 
-    private Task NoteAsync(UnreadableRecordException error)
+    private Task RecordUnreadableAsync(UnreadableRecordException error)
     {
         _events.Add(Encoding.UTF8.GetString(error.Value!));
         return Task.CompletedTask;

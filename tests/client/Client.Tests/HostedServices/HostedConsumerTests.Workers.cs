@@ -19,7 +19,7 @@ public sealed partial class HostedConsumerTests
     public async Task Workers_pass_a_slow_key_and_no_commit_passes_its_record()
     {
         await SendKeysAsync("keys", "fast", "slow", "slow", "fast", "fast");
-        var done = Signal();
+        var done = CreateSignal();
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
             "keys",
             group: "keys",
@@ -41,8 +41,8 @@ public sealed partial class HostedConsumerTests
     public async Task A_rebalance_waits_for_the_records_before_finished_ones_and_so_repeats_none()
     {
         await SendKeysAsync("gaps", "slow", "slow", "fast");
-        var passed = Signal();
-        var release = Signal();
+        var passed = CreateSignal();
+        var release = CreateSignal();
         var requests = new Recorded<ApiKey>();
         await using var watched = MilenaClient.Connect(new WatchedTransport { Asking = (key, _) => requests.Add(key) }, Address);
         void AddMember(IServiceCollection services) => services.AddMilenaConsumer<string, int>(
@@ -167,14 +167,14 @@ public sealed partial class HostedConsumerTests
         Assert.Equal(["1", "1+2+3+4", "2", "3", "4", "5+6+7+8"], _events.Order(StringComparer.Ordinal));
         Assert.Equal(
             ["batch-a 1", "batch-b 2"],
-            letters.Select(letter => $"{Header(letter, "dead-letter.topic")} {Header(letter, "dead-letter.offset")}").Order());
+            letters.Select(letter => $"{GetHeaderText(letter, "dead-letter.topic")} {GetHeaderText(letter, "dead-letter.offset")}").Order());
     }
 
     [Fact]
     public async Task A_batch_that_does_not_fill_is_handled_after_its_wait()
     {
         await SendAsync("thin", 1);
-        var done = Signal();
+        var done = CreateSignal();
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaBatchConsumer<string, int>(
             ["thin"], "thin", (_, _, _) => Task.FromResult(done.TrySetResult()), new() { BatchWait = TimeSpan.FromMilliseconds(50) }));
         await done.Task.WaitAsync(Deadline);
@@ -187,8 +187,8 @@ public sealed partial class HostedConsumerTests
         await Observer.Admin.CreateTopicAsync("bounded", partitions: 2, cancellation: Deadline);
         for (var value = 0; value < 5000; value++) await Observer.PostAsync("bounded", "key", value, partition: 0, cancellation: Deadline);
         await Observer.Producer.FlushAsync(Deadline);
-        var failing = Signal();
-        var other = Signal();
+        var failing = CreateSignal();
+        var other = CreateSignal();
         using var meters = new Meters("bounded");
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
             "bounded",

@@ -90,7 +90,7 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
         Assert.Equal(("key", 2), (failed.Key, Serdes.For<int>().Read(failed.Value)));
         Assert.Equal(
             ("letters", "1", "System.InvalidOperationException: never"),
-            (Header(failed, "dead-letter.topic"), Header(failed, "dead-letter.offset"), Header(failed, "dead-letter.error")));
+            (GetHeaderText(failed, "dead-letter.topic"), GetHeaderText(failed, "dead-letter.offset"), GetHeaderText(failed, "dead-letter.error")));
         Assert.Equal("no number", Encoding.UTF8.GetString(unreadable.Value!));
         Assert.Equal([7], unreadable.Headers.Single(header => header.Key == "trace").Value);
     }
@@ -173,7 +173,7 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
     private Task WhenAsync(Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
         Wait.WhenAsync(() => Task.WhenAny(_events.NextChange(), Node.Broker.NextChangeAsync()), condition, expected: expected);
 
-    private static string Header(ConsumedRecord<string, byte[]> record, string name) =>
+    private static string GetHeaderText(ConsumedRecord<string, byte[]> record, string name) =>
         Encoding.UTF8.GetString(record.Headers.Single(header => header.Key == name).Value!);
 
     private sealed class Scoped(Recorded<string> events) : IDisposable

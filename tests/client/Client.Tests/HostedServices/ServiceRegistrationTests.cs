@@ -45,7 +45,7 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
         using var logs = LoggerFactory.Create(_ => { });
         var time = new FakeTimeProvider();
         var services = new ServiceCollection().AddSingleton(logs).AddSingleton<TimeProvider>(time).AddMilenaClient(
-            Section(
+            CreateSection(
                 ("Addresses", "localhost:9092"),
                 ("ClientId", "billing"),
                 ("RequestTimeout", "00:00:07"),
@@ -73,7 +73,7 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
     [InlineData("Addresses", "", "Milena:Addresses")]
     public async Task A_wrong_section_is_refused_when_the_host_starts(string name, string value, string named)
     {
-        var section = Section(name == "Addresses" ? [(name, value)] : [("Addresses", "localhost"), (name, value)]);
+        var section = CreateSection(name == "Addresses" ? [(name, value)] : [("Addresses", "localhost"), (name, value)]);
         var error = await Assert.ThrowsAsync<OptionsValidationException>(() => StartAsync(services => services.AddMilenaClient(section)));
         Assert.Contains(named, error.Message, StringComparison.Ordinal);
     }
@@ -95,8 +95,8 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
     {
         await using var services = new ServiceCollection()
             .Configure<MilenaOptions>(options => options.Addresses = Address)
-            .AddMilenaClient(Section(("ClientId", "first"), ("CallTimeout", "00:00:01")))
-            .AddMilenaClient(Section(("ClientId", "last")))
+            .AddMilenaClient(CreateSection(("ClientId", "first"), ("CallTimeout", "00:00:01")))
+            .AddMilenaClient(CreateSection(("ClientId", "last")))
             .AddMilenaClient("127.0.0.1:1", key: "reports")
             .Configure<MilenaOptions>("reports", options => options.Client = options.Client with { ClientId = "reporter" })
             .BuildServiceProvider();
@@ -112,7 +112,7 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
         var shared = new ProducerOptions();
         using var services = new ServiceCollection()
             .Configure<ClientOptions>(options => options with { ClientId = $"{options.ClientId}-changed" })
-            .Configure<ClientOptions>(Section(("Producer:Linger", "00:00:02")))
+            .Configure<ClientOptions>(CreateSection(("Producer:Linger", "00:00:02")))
             .AddMilenaClient(Address, options => options with { ClientId = "added", Producer = shared })
             .AddMilenaClient(Address, key: "other")
             .BuildServiceProvider();
@@ -176,7 +176,7 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
         Assert.Contains(closed, report.Entries["closed"].Description, StringComparison.Ordinal);
     }
 
-    private static IConfiguration Section(params (string Name, string Value)[] settings) => new ConfigurationBuilder()
+    private static IConfiguration CreateSection(params (string Name, string Value)[] settings) => new ConfigurationBuilder()
         .AddInMemoryCollection(settings.Select(setting => KeyValuePair.Create($"Milena:{setting.Name}", (string?)setting.Value))).Build()
         .GetSection("Milena");
 

@@ -14,7 +14,7 @@ public sealed class KeyClientTests(NodeFixture node)
     [Fact]
     public async Task An_append_succeeds_only_on_the_expected_version()
     {
-        var topic = await TopicAsync(partitions: 4);
+        var topic = await CreateTopicAsync(partitions: 4);
         Assert.Equal(KeyVersion.None, (await Keys.ReadLatestAsync<string, string>(topic, "alice")).Version);
 
         var first = await Keys.AppendAsync(topic, "alice", KeyVersion.None, "opened");
@@ -30,7 +30,7 @@ public sealed class KeyClientTests(NodeFixture node)
         var records = await Keys.ReadAsync<string, string>(topic, "alice").ToListAsync();
         Assert.Equal([(first, "opened"), (third - 1, "in"), (third, "out"), (last, null)], records.Select(record => (record.Offset, record.Value)));
         Assert.Equal([7], Assert.Single(records[1].Headers).Value);
-        Assert.Equal(["out", null], await ValuesAsync(topic, "alice", from: third));
+        Assert.Equal(["out", null], await ReadValuesAsync(topic, "alice", from: third));
         Assert.False(Assert.Single((await Keys.ReadLatestAsync<string, string>(topic, "alice")).Records).HasValue);
         var versionOnly = await Keys.ReadPageAsync<string, string>(topic, "alice", maxRecords: 0);
         Assert.Equal((0, last), (versionOnly.Records.Count, versionOnly.Version));
@@ -39,7 +39,7 @@ public sealed class KeyClientTests(NodeFixture node)
     [Fact]
     public async Task Competing_writers_and_a_plain_producer_never_both_win()
     {
-        var topic = await TopicAsync();
+        var topic = await CreateTopicAsync();
         var appended = new List<(long Expected, long Version)>();
         await Task.WhenAll(Enumerable.Range(0, 18).Select(writer => Task.Run(async () =>
         {
@@ -71,7 +71,7 @@ public sealed class KeyClientTests(NodeFixture node)
         }))).InTime();
 
         Assert.Equal(Enumerable.Range(0, 18 * 25).Select(offset => (offset - 1L, (long)offset)), appended.Order());
-        Assert.Equal(18 * 25, (await ValuesAsync(topic, "counter")).Count);
+        Assert.Equal(18 * 25, (await ReadValuesAsync(topic, "counter")).Count);
     }
 
     [Theory]
@@ -79,7 +79,7 @@ public sealed class KeyClientTests(NodeFixture node)
     [InlineData(KeyVersion.Any)]
     public async Task A_retry_after_a_lost_response_is_no_second_append_and_no_conflict(long expected)
     {
-        var topic = await TopicAsync();
+        var topic = await CreateTopicAsync();
         var responses = 0;
         var transport = new WatchedTransport
         {
@@ -96,13 +96,13 @@ public sealed class KeyClientTests(NodeFixture node)
 
         Assert.Equal(0, await losing.Keys.AppendAsync(topic, "alice", expected, "own"));
 
-        Assert.Equal(["own", "other"], await ValuesAsync(topic, "alice"));
+        Assert.Equal(["own", "other"], await ReadValuesAsync(topic, "alice"));
     }
 
     [Fact]
     public async Task An_append_id_counts_once_for_each_key()
     {
-        var topic = await TopicAsync();
+        var topic = await CreateTopicAsync();
         Task<long> AppendAsync(string key, long expected) =>
             Keys.AppendRecordsAsync(topic, key, expected, [new KeyRecord<string>("paid")], appendId: "payment 7");
 
@@ -116,7 +116,7 @@ public sealed class KeyClientTests(NodeFixture node)
     [Fact]
     public async Task Only_committed_transactions_count_and_an_open_one_holds_up_only_its_keys()
     {
-        var topic = await TopicAsync();
+        var topic = await CreateTopicAsync();
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = topic });
         await using var impatient = node.Broker.CreateClient(new ClientOptions { CallTimeout = TimeSpan.Zero });
         var version = await Keys.AppendAsync(topic, "alice", KeyVersion.None, "first");
@@ -135,13 +135,13 @@ public sealed class KeyClientTests(NodeFixture node)
             version = await Keys.AppendAsync(topic, "alice", commits ? pending.Offset : version, "next");
         }
 
-        Assert.Equal(["first", "next", "commits True", "next"], await ValuesAsync(topic, "alice"));
+        Assert.Equal(["first", "next", "commits True", "next"], await ReadValuesAsync(topic, "alice"));
     }
 
     [Fact]
     public async Task A_version_does_not_go_back_when_its_records_are_deleted()
     {
-        var topic = await TopicAsync();
+        var topic = await CreateTopicAsync();
         var old = await Keys.AppendAsync(topic, "alice", KeyVersion.None, "old");
         await Keys.AppendAsync(topic, "alice", old, "newer");
         await Client.Admin.DeleteRecordsAsync(new TopicPartition(topic, 0), before: 2);
@@ -156,7 +156,7 @@ public sealed class KeyClientTests(NodeFixture node)
     [Fact]
     public async Task Sizes_at_each_limit_work_and_larger_ones_name_the_limit()
     {
-        var topic = await TopicAsync(partitions: 3, ("compression.type", "zstd"));
+        var topic = await CreateTopicAsync(partitions: 3, ("compression.type", "zstd"));
         var key = new string('k', KeyIndexes.MaxKeyBytes);
         KeyRecord<string>[] Many(int count) => [.. Enumerable.Range(0, count).Select(index => new KeyRecord<string>($"{index}"))];
         var large = new string('v', 1_000_000);
@@ -167,8 +167,8 @@ public sealed class KeyClientTests(NodeFixture node)
             await Keys.AppendAsync(topic, key, KeyVersion.Any, large);
         }
 
-        Assert.Equal(Many(KeyIndexes.MaxRecordsPerAppend).Select(record => record.Value), await ValuesAsync(topic, ""));
-        Assert.Equal([large, large, large, large], await ValuesAsync(topic, key));
+        Assert.Equal(Many(KeyIndexes.MaxRecordsPerAppend).Select(record => record.Value), await ReadValuesAsync(topic, ""));
+        Assert.Equal([large, large, large, large], await ReadValuesAsync(topic, key));
         await AssertFailsAsync("4096", Keys.AppendAsync(topic, key + "k", KeyVersion.Any, "v"));
         await AssertFailsAsync("4096", Keys.ReadLatestAsync<string, string>(topic, key + "k"));
         await AssertFailsAsync("4096", Client.SendAsync(topic, key + "k", "v").AsTask());
@@ -180,8 +180,8 @@ public sealed class KeyClientTests(NodeFixture node)
     [Fact]
     public async Task Nothing_can_put_a_key_where_a_read_would_miss_it()
     {
-        var indexed = await TopicAsync(partitions: 2);
-        var plain = await TopicAsync(partitions: 2, (KeyIndexes.Setting, "false"));
+        var indexed = await CreateTopicAsync(partitions: 2);
+        var plain = await CreateTopicAsync(partitions: 2, (KeyIndexes.Setting, "false"));
         var elsewhere = 1 - Murmur2Hash.PartitionOf("alice"u8, 2);
 
         await AssertFailsAsync("murmur2_random", Client.SendAsync(indexed, "alice", "v", partition: elsewhere).AsTask());
@@ -195,7 +195,7 @@ public sealed class KeyClientTests(NodeFixture node)
     [Fact]
     public async Task A_topic_can_forbid_plain_producers()
     {
-        var topic = await TopicAsync(partitions: 1, (KeyIndexes.ConditionalOnlySetting, "true"));
+        var topic = await CreateTopicAsync(partitions: 1, (KeyIndexes.ConditionalOnlySetting, "true"));
 
         await AssertFailsAsync("only conditional appends", Client.SendAsync(topic, "alice", "v").AsTask());
 
@@ -206,7 +206,7 @@ public sealed class KeyClientTests(NodeFixture node)
     [Fact]
     public async Task An_existing_partition_is_indexed_when_the_setting_is_turned_on()
     {
-        var topic = await TopicAsync(partitions: 1, (KeyIndexes.Setting, "false"));
+        var topic = await CreateTopicAsync(partitions: 1, (KeyIndexes.Setting, "false"));
         for (var i = 0; i < 200_000; i++)
         {
             await Client.PostAsync(topic, $"{i % 50_000}", $"{i}");
@@ -216,7 +216,7 @@ public sealed class KeyClientTests(NodeFixture node)
         await Client.Admin.AlterConfigAsync(ConfigResource.Topic(topic), KeyIndexes.Setting, "true");
         await node.Broker.WaitForMetadataAsync();
 
-        Assert.Equal(["7", "50007", "100007", "150007"], await ValuesAsync(topic, "7"));
+        Assert.Equal(["7", "50007", "100007", "150007"], await ReadValuesAsync(topic, "7"));
         Assert.Equal(200_000, await Keys.AppendAsync(topic, "7", 150_007, "next"));
     }
 
@@ -226,10 +226,10 @@ public sealed class KeyClientTests(NodeFixture node)
         Assert.Contains(part, error.Message, StringComparison.Ordinal);
     }
 
-    private async Task<List<string?>> ValuesAsync(string topic, string key, long from = 0) =>
+    private async Task<List<string?>> ReadValuesAsync(string topic, string key, long from = 0) =>
         await Keys.ReadAsync<string, string>(topic, key, from).Select(record => record.Value).ToListAsync();
 
-    private async Task<string> TopicAsync(int partitions = 1, params (string Name, string Value)[] settings)
+    private async Task<string> CreateTopicAsync(int partitions = 1, params (string Name, string Value)[] settings)
     {
         var configs = settings.ToDictionary();
         configs.TryAdd(KeyIndexes.Setting, "true");

@@ -16,7 +16,7 @@ public sealed class BatchOrderTests
         Begin(batches: 3);
         var first = Take()!;
         Assert.Null(Take());
-        _queue.Returned(first, isWritten: true);
+        _queue.RemoveCompleted(first, isWritten: true);
         Assert.NotNull(Take());
         Assert.NotNull(Take());
     }
@@ -25,11 +25,11 @@ public sealed class BatchOrderTests
     public void While_the_oldest_batch_has_no_response_only_as_many_leave_as_a_broker_recognises()
     {
         Begin(batches: 10);
-        _queue.Returned(Take()!, isWritten: true);
+        _queue.RemoveCompleted(Take()!, isWritten: true);
         var underWay = Enumerable.Range(0, Options.MaxInFlight).Select(_ => Take()!).ToList();
-        underWay[1..].ForEach(batch => _queue.Returned(batch, isWritten: true));
+        underWay[1..].ForEach(batch => _queue.RemoveCompleted(batch, isWritten: true));
         Assert.Null(Take());
-        _queue.Returned(underWay[0], isWritten: true);
+        _queue.RemoveCompleted(underWay[0], isWritten: true);
         Assert.NotNull(Take());
     }
 
@@ -37,13 +37,13 @@ public sealed class BatchOrderTests
     public void Batches_are_sent_again_in_their_order_where_sequences_wrap_around()
     {
         Begin(batches: 3);
-        _queue.Returned(Take()!, isWritten: true);
+        _queue.RemoveCompleted(Take()!, isWritten: true);
         var last = Take()!;
         var first = Take()!;
         last.BaseSequence = int.MaxValue;
         first.BaseSequence = 0;
-        _queue.SendAgain(first, TimeSpan.Zero);
-        _queue.SendAgain(last, TimeSpan.Zero);
+        _queue.QueueRetry(first, TimeSpan.Zero);
+        _queue.QueueRetry(last, TimeSpan.Zero);
         Assert.Same(last, Take());
     }
 
@@ -53,7 +53,7 @@ public sealed class BatchOrderTests
         Begin(batches: 1);
         _queue.SetLeader(1);
         var batch = Take()!;
-        _queue.SendAgain(batch, TimeSpan.FromHours(1));
+        _queue.QueueRetry(batch, TimeSpan.FromHours(1));
         _queue.SetLeader(1);
         Assert.Null(Take());
         _queue.SetLeader(2);

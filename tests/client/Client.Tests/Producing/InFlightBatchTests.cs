@@ -13,23 +13,23 @@ public sealed class InFlightBatchTests
     [Fact]
     public void No_new_batch_leaves_while_one_without_a_response_might_be_forgotten()
     {
-        _queue.Returned(Next()!, isWritten: true);
-        var pending = Next()!;
+        _queue.RemoveCompleted(AppendAndTakeBatch()!, isWritten: true);
+        var pending = AppendAndTakeBatch()!;
         for (var others = 1; others < new ProducerOptions().MaxInFlight; others++)
         {
-            _queue.Returned(Next()!, isWritten: true);
+            _queue.RemoveCompleted(AppendAndTakeBatch()!, isWritten: true);
         }
 
-        Assert.Null(Next());
-        _queue.SendAgain(pending, TimeSpan.Zero);
+        Assert.Null(AppendAndTakeBatch());
+        _queue.QueueRetry(pending, TimeSpan.Zero);
         Assert.Same(pending, _queue.TakeDue(hurry: true, out _));
         Assert.Null(_queue.TakeDue(hurry: true, out _));
-        _queue.Returned(pending, isWritten: true);
+        _queue.RemoveCompleted(pending, isWritten: true);
         Assert.NotNull(_queue.TakeDue(hurry: true, out _));
     }
 
     /// <summary>Adds a record, and takes its batch if that may leave.</summary>
-    private ProducerBatch? Next()
+    private ProducerBatch? AppendAndTakeBatch()
     {
         _queue.Append(new OutgoingRecord(default, false, Encoding.UTF8.GetBytes("a"), true, null, null, 0, false), out _, out _);
         return _queue.TakeDue(hurry: true, out _);

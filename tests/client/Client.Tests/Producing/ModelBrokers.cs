@@ -94,7 +94,7 @@ internal sealed class ModelBrokers(int partitions) : ITransport
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
-    private MetadataResponse Describe() => new()
+    private MetadataResponse CreateMetadataResponse() => new()
     {
         Brokers = [new() { NodeId = 1, Host = "one", Port = 1 }, new() { NodeId = 2, Host = "two", Port = 2 }],
         Topics =
@@ -129,7 +129,7 @@ internal sealed class ModelBrokers(int partitions) : ITransport
         var batch = data.Records.Memory.Span;
         Assert.Equal(ErrorCode.None, RecordBatchHeader.TryRead(batch, out var header));
         Assert.Equal(header.Crc, RecordBatchHeader.ComputeCrc(batch));
-        var numbers = NumbersOf(data);
+        var numbers = ReadNumbers(data);
         response.ErrorCode = partition.Leader != broker ? ErrorCode.NotLeaderOrFollower : Error(numbers, batch.Length);
         if (response.ErrorCode != ErrorCode.None)
         {
@@ -179,7 +179,7 @@ internal sealed class ModelBrokers(int partitions) : ITransport
         return response;
     }
 
-    private static List<int> NumbersOf(ProduceRequest.PartitionProduceData data)
+    private static List<int> ReadNumbers(ProduceRequest.PartitionProduceData data)
     {
         var numbers = new List<int>();
         var records = new RecordReader(data.Records.Memory.Span[RecordBatchHeader.Size..]);
@@ -203,7 +203,7 @@ internal sealed class ModelBrokers(int partitions) : ITransport
             where T : IResponseMessage
         {
             // What the broker does, it does in the order of the calls.
-            var response = Do(request);
+            var response = HandleRequest(request);
             if (request is ProduceRequest)
             {
                 await Task.WhenAny(brokers.Latency(), _broken.Task).ConfigureAwait(false);
@@ -223,13 +223,13 @@ internal sealed class ModelBrokers(int partitions) : ITransport
 
         public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation)
         {
-            _ = Do(request);
+            _ = HandleRequest(request);
             return Task.CompletedTask;
         }
 
         public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
-        private IResponseMessage Do(IRequestMessage request)
+        private IResponseMessage HandleRequest(IRequestMessage request)
         {
             lock (brokers._lock)
             {
@@ -242,13 +242,13 @@ internal sealed class ModelBrokers(int partitions) : ITransport
                 {
                     return brokers.Other(request) ?? request switch
                     {
-                        MetadataRequest => brokers.Describe(),
+                        MetadataRequest => brokers.CreateMetadataResponse(),
                         InitProducerIdRequest => new InitProducerIdResponse { ProducerId = ++brokers._producerIds },
                         _ => throw new NotSupportedException(request.GetType().Name),
                     };
                 }
 
-                var fate = brokers.Network([.. produce.TopicData.Single().PartitionData.SelectMany(NumbersOf)]);
+                var fate = brokers.Network([.. produce.TopicData.Single().PartitionData.SelectMany(ReadNumbers)]);
                 var response = fate == Fate.LostRequest ? new ProduceResponse() : brokers.Produce(broker, produce);
                 if (fate != Fate.Responded)
                 {

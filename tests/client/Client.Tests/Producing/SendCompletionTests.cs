@@ -121,9 +121,9 @@ public sealed class SendCompletionTests
         Assert.Empty(queue.TakeWaiting(onlyExpired: true));
         time.Advance(TimeSpan.FromHours(1));
         var late = Assert.Single(queue.TakeWaiting(onlyExpired: true));
-        Assert.Same(late, Assert.Single(queue.All()));
-        queue.Returned(late, isWritten: false);
-        Assert.Empty(queue.All());
+        Assert.Same(late, Assert.Single(queue.GetIncompleteBatches()));
+        queue.RemoveCompleted(late, isWritten: false);
+        Assert.Empty(queue.GetIncompleteBatches());
     }
 
     private MilenaClient Connect(ProducerOptions producer, TimeProvider? time = null) => MilenaClient.Connect(

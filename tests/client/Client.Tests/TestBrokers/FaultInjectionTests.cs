@@ -21,7 +21,7 @@ public sealed class FaultInjectionTests(ITestOutputHelper output)
     [InlineData(false)]
     public async Task A_consumer_is_caught_with_the_seed_if_and_only_if_it_commits_before_it_handles(bool commitsFirst)
     {
-        var options = Options((client, killed) => ConsumeAsync(client, commitsFirst, killed)) with
+        var options = CreateOptions((client, killed) => ConsumeAsync(client, commitsFirst, killed)) with
         {
             Seed = 7,
             Faults = [Fault.KilledAfterCommit],
@@ -44,7 +44,7 @@ public sealed class FaultInjectionTests(ITestOutputHelper output)
     public async Task A_handler_that_counts_a_record_twice_is_caught()
     {
         var failure = await Assert.ThrowsAsync<FaultTestException>(() => MilenaFaultTest.RunAsync(
-            Options((client, killed) => ConsumeAsync(client, commitsFirst: false, killed)) with
+            CreateOptions((client, killed) => ConsumeAsync(client, commitsFirst: false, killed)) with
             {
                 Instances = 1,
                 Faults = [Fault.KilledBeforeCommit],
@@ -65,7 +65,7 @@ public sealed class FaultInjectionTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Set", "Full")]
-    public Task A_hosted_consumer_comes_through_all_faults() => MilenaFaultTest.RunAsync(Options(async (client, killed) =>
+    public Task A_hosted_consumer_comes_through_all_faults() => MilenaFaultTest.RunAsync(CreateOptions(async (client, killed) =>
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddSingleton(client).AddMilenaConsumer<int, int>(
@@ -78,7 +78,7 @@ public sealed class FaultInjectionTests(ITestOutputHelper output)
     [Trait("Set", "Full")]
     public Task A_stream_that_counts_exactly_once_comes_through_kills()
     {
-        return MilenaFaultTest.RunAsync(Options(CountAsync) with
+        return MilenaFaultTest.RunAsync(CreateOptions(CountAsync) with
         {
             Faults = [Fault.KilledBeforeCommit, Fault.KilledAfterCommit],
             Broker = new TestBrokerOptions
@@ -113,15 +113,15 @@ public sealed class FaultInjectionTests(ITestOutputHelper output)
     [Fact]
     public void A_seed_gives_the_same_faults_each_time_and_each_kind_in_each_round()
     {
-        var options = Options((_, _) => Task.CompletedTask) with { Rounds = 2 };
-        var plan = PlannedFault.AllOf(options, seed: 1);
+        var options = CreateOptions((_, _) => Task.CompletedTask) with { Rounds = 2 };
+        var plan = PlannedFault.CreatePlan(options, seed: 1);
 
-        Assert.Equal(plan, PlannedFault.AllOf(options, seed: 1));
-        Assert.NotEqual(plan, PlannedFault.AllOf(options, seed: 2));
+        Assert.Equal(plan, PlannedFault.CreatePlan(options, seed: 1));
+        Assert.NotEqual(plan, PlannedFault.CreatePlan(options, seed: 2));
         Assert.All(plan.Chunk(options.Faults.Count), round => Assert.Equal(options.Faults, round.Select(fault => fault.Kind).Order()));
     }
 
-    private FaultTestOptions Options(Func<MilenaClient, CancellationToken, Task> run) => new()
+    private FaultTestOptions CreateOptions(Func<MilenaClient, CancellationToken, Task> run) => new()
     {
         Broker = new TestBrokerOptions { Nodes = 3, Topics = [new TestTopic("orders", Partitions: 3)] },
         Send = async (client, number, ending) => await client.SendAsync("orders", number % 10, number, ending),

@@ -174,7 +174,7 @@ public sealed class MilenaTestBrokerTests
         await WhenAllPartitionsAsync(partition => partition.Isr.Length == 3, "node 3 is in sync again");
 
         Task WhenAllPartitionsAsync(Func<PartitionRegistration, bool> condition, string what) => Wait.WhenAsync(
-            broker.NextChangeAsync, () => TopicAt(broker, 1, "orders")?.Partitions.All(condition) == true, expected: what);
+            broker.NextChangeAsync, () => FindTopicOnNode(broker, 1, "orders")?.Partitions.All(condition) == true, expected: what);
     }
 
     [Fact]
@@ -195,7 +195,7 @@ public sealed class MilenaTestBrokerTests
         Assert.False(waiting.IsCompleted);
         broker.Heal(behind);
         await waiting.InTime();
-        Assert.All([1, 2, 3], node => Assert.NotNull(TopicAt(broker, node, "first")));
+        Assert.All([1, 2, 3], node => Assert.NotNull(FindTopicOnNode(broker, node, "first")));
 
         await CreateWithoutAsync("second");
         waiting = broker.WaitForMetadataAsync();
@@ -210,6 +210,6 @@ public sealed class MilenaTestBrokerTests
         }
     }
 
-    private static TopicImage? TopicAt(MilenaTestBroker broker, int node, string topic) =>
+    private static TopicImage? FindTopicOnNode(MilenaTestBroker broker, int node, string topic) =>
         broker.MetadataOf(node)?.TopicsById.Values.SingleOrDefault(known => known.Name == topic);
 }

@@ -22,11 +22,11 @@ public sealed class TestBrokerLeakTests
         Skip.IfNot(TestProfile.IsNightly, "it starts fifty brokers; PROFILE=nightly has it");
         // Event loops belong to the process, and start at their first use.
         for (var i = 0; EventLoop.IsSupported && i < Environment.ProcessorCount; i++) EventLoop.Next();
-        await RunAsync(3);
-        var threads = Threads();
-        var files = Files();
-        var ports = Ports();
-        var systems = await RunAsync(Brokers);
+        await StartAndStopBrokersAsync(3);
+        var threads = CountThreads();
+        var files = ListOpenFiles();
+        var ports = CountListeningPorts();
+        var systems = await StartAndStopBrokersAsync(Brokers);
         // Threads for the disk end when they had nothing to do for ten seconds.
         await Wait.UntilAsync(() => FindLeak() is null, () => FindLeak() ?? "");
 
@@ -34,20 +34,20 @@ public sealed class TestBrokerLeakTests
         {
             GC.Collect();
             GC.WaitForPendingFinalizers();
-            if (Threads() > threads + RuntimeThreads)
+            if (CountThreads() > threads + RuntimeThreads)
             {
-                return $"{Threads()} threads, and {threads} before";
+                return $"{CountThreads()} threads, and {threads} before";
             }
 
-            var open = Files();
+            var open = ListOpenFiles();
             if (open.Count > files.Count + 5)
             {
                 return $"{open.Count} open files, and {files.Count} before. New: {string.Join(", ", open.Except(files))}";
             }
 
-            if (Ports() > ports + 5)
+            if (CountListeningPorts() > ports + 5)
             {
-                return $"{Ports()} ports, and {ports} before";
+                return $"{CountListeningPorts()} ports, and {ports} before";
             }
 
             var alive = systems.Count(system => system.IsAlive);
@@ -70,13 +70,13 @@ public sealed class TestBrokerLeakTests
         Directory.CreateDirectory(path);
         await File.WriteAllTextAsync(path + ".lock", "");
         using var held = new TestFolder();
-        TestFolder.Tidy();
+        TestFolder.DeleteAbandonedFolders();
         Assert.False(Directory.Exists(path));
         Assert.False(File.Exists(path + ".lock"));
         Assert.True(Directory.Exists(held.Path));
     }
 
-    private static async Task<List<WeakReference>> RunAsync(int brokers)
+    private static async Task<List<WeakReference>> StartAndStopBrokersAsync(int brokers)
     {
         var systems = new List<WeakReference>();
         for (var i = 0; i < brokers; i++)
@@ -89,14 +89,14 @@ public sealed class TestBrokerLeakTests
         return systems;
     }
 
-    private static int Threads()
+    private static int CountThreads()
     {
         using var process = Process.GetCurrentProcess();
         return process.Threads.Count;
     }
 
     /// <summary>Assemblies stay open once they are loaded, whenever that is.</summary>
-    private static List<string> Files()
+    private static List<string> ListOpenFiles()
     {
         if (!OperatingSystem.IsLinux())
         {
@@ -112,5 +112,5 @@ public sealed class TestBrokerLeakTests
     /// <summary>
     /// On Linux an open port is an open file. Elsewhere those of other processes count too: they are few beside the 150 that the brokers would leave.
     /// </summary>
-    private static int Ports() => OperatingSystem.IsLinux() ? 0 : IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Length;
+    private static int CountListeningPorts() => OperatingSystem.IsLinux() ? 0 : IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Length;
 }

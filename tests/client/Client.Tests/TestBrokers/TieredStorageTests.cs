@@ -50,14 +50,14 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
 
             Assert.Equal(Enumerable.Range(0, Records), await ConsumeAsync(broker));
             broker.Clock.Advance(TimeSpan.FromHours(2));
-            await Wait.UntilAsync(() => LocalStart(broker).Offset == Records, expected: "no record is left on the leader's disk");
+            await Wait.UntilAsync(() => GetLocalStartOffset(broker).Offset == Records, expected: "no record is left on the leader's disk");
             Assert.Equal(Enumerable.Range(0, Records), await ConsumeAsync(broker));
 
-            var leader = LocalStart(broker).Node;
-            Assert.Equal((leader, 0), OffsetAt(broker, timestamp: 0));
-            Assert.False(FetchMuch(broker, leader).IsEmpty);
-            await DeleteAsync(broker, Deleted);
-            Assert.Equal((leader, Deleted), OffsetAt(broker, timestamp: 0));
+            var leader = GetLocalStartOffset(broker).Node;
+            Assert.Equal((leader, 0), ListOffsetAtLeader(broker, timestamp: 0));
+            Assert.False(FetchWithLargeMinBytes(broker, leader).IsEmpty);
+            await DeleteRecordsAsync(broker, Deleted);
+            Assert.Equal((leader, Deleted), ListOffsetAtLeader(broker, timestamp: 0));
             await broker.KillAsync(leader);
             await broker.RestartAsync(leader);
             Assert.Equal(Enumerable.Range(Deleted, Records - Deleted), await ConsumeAsync(broker, Records - Deleted));
@@ -71,7 +71,7 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
             await SetCopyingAsync(admin, true, "3600000");
             broker.Clock.Advance(TimeSpan.FromHours(2));
             await Wait.UntilAsync(
-                () => LocalStart(broker).Offset == Records + 1, expected: "the record that came meanwhile has left the leader's disk");
+                () => GetLocalStartOffset(broker).Offset == Records + 1, expected: "the record that came meanwhile has left the leader's disk");
             Assert.Equal(Enumerable.Range(Deleted, Records + 1 - Deleted), await ConsumeAsync(broker, Records + 1 - Deleted));
 
             await admin.DeleteTopicsAsync([Topic]);
@@ -121,16 +121,16 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
         }
 
         Assert.Equal(Enumerable.Range(0, Records), await ConsumeAsync(broker));
-        Assert.Equal(0, LocalStart(broker).Offset);
+        Assert.Equal(0, GetLocalStartOffset(broker).Offset);
         Assert.Single(lines, line => line.Contains("tiered storage", StringComparison.Ordinal));
 
         server.StartAgain();
         broker.Clock.Advance(TimeSpan.FromHours(2));
-        await Wait.UntilAsync(() => LocalStart(broker).Offset == Records, expected: "no record is left on the disk");
+        await Wait.UntilAsync(() => GetLocalStartOffset(broker).Offset == Records, expected: "no record is left on the disk");
         Assert.Equal(Enumerable.Range(0, Records), await ConsumeAsync(broker));
         Assert.All(await bucket.KeysAsync(), key => Assert.StartsWith("clusters/one/", key, StringComparison.Ordinal));
 
-        await DeleteAsync(broker, Deleted);
+        await DeleteRecordsAsync(broker, Deleted);
 
         // As with a new disk.
         var folder = LogDirectoryOf(broker);
@@ -170,7 +170,7 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
             }
 
             broker.Clock.Advance(TimeSpan.FromHours(2));
-            await Wait.UntilAsync(() => LocalStart(broker).Offset == Records, expected: "no record is left on the disk");
+            await Wait.UntilAsync(() => GetLocalStartOffset(broker).Offset == Records, expected: "no record is left on the disk");
             Assert.Equal(Enumerable.Range(0, Records), await ConsumeAsync(broker));
         }
         finally
@@ -199,7 +199,7 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
         Assert.DoesNotContain("key:sec", error.Message, StringComparison.Ordinal);
     }
 
-    private static async Task DeleteAsync(MilenaTestBroker broker, int below)
+    private static async Task DeleteRecordsAsync(MilenaTestBroker broker, int below)
     {
         using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = broker.BootstrapServers }).Build();
         var deleted = await admin.DeleteRecordsAsync(
@@ -233,7 +233,7 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
     });
 
     /// <summary>Fetches with a long wait, and a minimum size above what one read of the remote store returns.</summary>
-    private static Records FetchMuch(MilenaTestBroker broker, int node)
+    private static Records FetchWithLargeMinBytes(MilenaTestBroker broker, int node)
     {
         var request = new FetchRequest
         {
@@ -257,9 +257,9 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
     }
 
     /// <summary>The leader, and the first offset on its disk; -1 while there is no leader.</summary>
-    private static (int Node, long Offset) LocalStart(MilenaTestBroker broker) => OffsetAt(broker, EarliestLocal);
+    private static (int Node, long Offset) GetLocalStartOffset(MilenaTestBroker broker) => ListOffsetAtLeader(broker, EarliestLocal);
 
-    private static (int Node, long Offset) OffsetAt(MilenaTestBroker broker, long timestamp)
+    private static (int Node, long Offset) ListOffsetAtLeader(MilenaTestBroker broker, long timestamp)
     {
         var request = new ListOffsetsRequest
         {

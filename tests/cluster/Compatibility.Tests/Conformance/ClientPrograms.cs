@@ -67,25 +67,25 @@ public static class ClientPrograms
 
     private static string[] CommandOf(string client) => client switch
     {
-        "confluent-python" => Python("confluent.py", "python3-confluent-kafka"),
-        "kafka-python" => Python("kafka_python.py", "python3-kafka"),
-        "confluent-go" => Once(client, () => [BuildGo(Path.Combine(Sources, "confluent_go", "main.go"))]),
-        "sarama" => Once(client, () => [BuildGo(Path.Combine(Sources, "sarama_go", "main.go"))]),
-        "kafkajs" => Once(client, () => InstallNode("kafkajs", "client.js")),
-        "java" => Once(client, () => CompileJava("Client")),
-        "java-streams" => Once(client, () => CompileJava("Counting")),
+        "confluent-python" => GetPythonCommand("confluent.py", "python3-confluent-kafka"),
+        "kafka-python" => GetPythonCommand("kafka_python.py", "python3-kafka"),
+        "confluent-go" => BuildOnce(client, () => [BuildGo(Path.Combine(Sources, "confluent_go", "main.go"))]),
+        "sarama" => BuildOnce(client, () => [BuildGo(Path.Combine(Sources, "sarama_go", "main.go"))]),
+        "kafkajs" => BuildOnce(client, () => InstallNode("kafkajs", "client.js")),
+        "java" => BuildOnce(client, () => CompileJava("Client")),
+        "java-streams" => BuildOnce(client, () => CompileJava("Counting")),
         "confluent-dotnet" => ["dotnet", Path.Combine(AppContext.BaseDirectory, "Milena.Conformance.Client.dll")],
         "schemas-dotnet" => CommandOf("confluent-dotnet"),
-        "schemas-python" => Once(client, PythonWithSchemas),
-        "schemas-javascript" => Once(client, NodeWithProtoc),
-        "schemas-kafkajs" => Once(client, () => InstallNode("schemas", "kafkajs.js")),
+        "schemas-python" => BuildOnce(client, PythonWithSchemas),
+        "schemas-javascript" => BuildOnce(client, NodeWithProtoc),
+        "schemas-kafkajs" => BuildOnce(client, () => InstallNode("schemas", "kafkajs.js")),
         "milena-client" => ["dotnet", Path.Combine(AppContext.BaseDirectory, "Milena.Conformance.Milena.dll")],
         _ => throw new ArgumentException($"There is no client program {client}."),
     };
 
-    private static string[] Once(string client, Func<string[]> build) => Built.GetOrAdd(client, _ => new Lazy<string[]>(build)).Value;
+    private static string[] BuildOnce(string client, Func<string[]> build) => Built.GetOrAdd(client, _ => new Lazy<string[]>(build)).Value;
 
-    private static string[] Python(string script, string package)
+    private static string[] GetPythonCommand(string script, string package)
     {
         Clients.Need("python3", $"apt-get install {package}");
         return ["/usr/bin/python3", Path.Combine(Sources, script)];
@@ -115,7 +115,7 @@ public static class ClientPrograms
     {
         Clients.Need("npm", "install Node.js");
         var path = Path.Combine(Sources, folder);
-        Once(path, () =>
+        BuildOnce(path, () =>
         {
             // npm writes this file last.
             var installed = Path.Combine(path, "node_modules", ".package-lock.json");

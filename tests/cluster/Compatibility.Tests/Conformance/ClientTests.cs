@@ -24,7 +24,7 @@ public sealed class WrittenByEveryClient : IDisposable
     /// </summary>
     public ILookup<string, string[]> ReadBy(string client) => _read.GetOrAdd(client, name => new Lazy<ILookup<string, string[]>>(() =>
     {
-        string[] topics = [.. ClientPrograms.All.SelectMany(Written).Where(topic => CanRead(name, topic))];
+        string[] topics = [.. ClientPrograms.All.SelectMany(GetTopicsOrEmpty).Where(topic => CanRead(name, topic))];
         return ClientPrograms.Run(name, ["read", Node.Address, $"{Records}", .. topics]).Select(line => line.Split('\t'))
             .ToLookup(fields => fields[0], fields => fields[1..]);
     })).Value;
@@ -36,7 +36,7 @@ public sealed class WrittenByEveryClient : IDisposable
 
     public void Dispose() => Node.Dispose();
 
-    private string[] Written(string client)
+    private string[] GetTopicsOrEmpty(string client)
     {
         try
         {
@@ -79,7 +79,7 @@ public sealed class ClientTests(WrittenByEveryClient written) : IClassFixture<Wr
     public void What_one_client_writes_another_reads(string writer, string reader)
     {
         string[] topics = [.. written.TopicsOf(writer).Where(topic => WrittenByEveryClient.CanRead(reader, topic))];
-        var expected = Enumerable.Range(0, WrittenByEveryClient.Records).Select(Record).Order(StringComparer.Ordinal).ToList();
+        var expected = Enumerable.Range(0, WrittenByEveryClient.Records).Select(FormatExpectedRecord).Order(StringComparer.Ordinal).ToList();
         Assert.NotEmpty(topics);
         // Outside Assert.All, which would turn the skip of a missing client into a failure.
         var read = written.ReadBy(reader);
@@ -107,7 +107,7 @@ public sealed class ClientTests(WrittenByEveryClient written) : IClassFixture<Wr
         Assert.Equal("0", ClientPrograms.Run(client, "seek", written.Node.Address, topic, "timestamp", "1000")[^1]);
     }
 
-    private static string Record(int i)
+    private static string FormatExpectedRecord(int i)
     {
         var hasNullKey = i % 5 == 4;
         var hasNullValue = i % 7 == 6 && !hasNullKey;

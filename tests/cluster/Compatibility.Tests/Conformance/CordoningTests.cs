@@ -25,21 +25,21 @@ public sealed class CordoningTests : IDisposable
     {
         using var node = new NodeProcess(Both).Start();
         using var client = new WireClient("127.0.0.1", node.Port);
-        Assert.Equal(ErrorCode.None, Set(client, First));
+        Assert.Equal(ErrorCode.None, SetCordonedDirectories(client, First));
         AwaitCordoned(client, First);
-        Assert.Equal(ErrorCode.None, Create(client, "one", 4));
+        Assert.Equal(ErrorCode.None, CreateTopic(client, "one", 4));
         client.AwaitLeaders("one", partitions: 4);
         Assert.Equal([Second], PathsOf(client, "one"));
-        Assert.Equal(ErrorCode.InvalidReplicaAssignment, Move(client, "one", First));
-        Assert.Equal(ErrorCode.None, Append(client, Second));
+        Assert.Equal(ErrorCode.InvalidReplicaAssignment, MoveReplica(client, "one", First));
+        Assert.Equal(ErrorCode.None, AppendCordonedDirectory(client, Second));
         AwaitCordoned(client, First, Second);
-        AwaitError(client);
-        Assert.Equal(ErrorCode.InvalidReplicaAssignment, Create(client, "named", 1, [1]));
-        Assert.Equal(ErrorCode.None, Set(client, Second));
+        AwaitTopicCreationRejected(client);
+        Assert.Equal(ErrorCode.InvalidReplicaAssignment, CreateTopic(client, "named", 1, [1]));
+        Assert.Equal(ErrorCode.None, SetCordonedDirectories(client, Second));
         AwaitCordoned(client, Second);
         AwaitCreated(client, "two");
         Assert.Equal([First], PathsOf(client, "two"));
-        Assert.Equal(ErrorCode.None, Move(client, "one", First));
+        Assert.Equal(ErrorCode.None, MoveReplica(client, "one", First));
     }
 
     [Fact]
@@ -47,13 +47,13 @@ public sealed class CordoningTests : IDisposable
     {
         using var node = new NodeProcess(Both).Start();
         using var client = new WireClient("127.0.0.1", node.Port);
-        var (error, message) = Ask(client, "1", $"{First},/nowhere", operation: 0);
+        var (error, message) = AlterCordonedDirectories(client, "1", $"{First},/nowhere", operation: 0);
         Assert.Equal(ErrorCode.InvalidRequest, error);
         Assert.Equal($"Invalid value {First},/nowhere for configuration {Setting}: not among the log directories of this broker: /nowhere.", message);
-        Assert.Equal(ErrorCode.InvalidRequest, Set(client, $"*,{First}"));
-        Assert.Equal(ErrorCode.InvalidRequest, Replace(client, "/nowhere"));
-        Assert.Equal(ErrorCode.InvalidRequest, Ask(client, "2", First, operation: 0).Error);
-        Assert.Equal(ErrorCode.InvalidRequest, Ask(client, "", "*", operation: 0).Error);
+        Assert.Equal(ErrorCode.InvalidRequest, SetCordonedDirectories(client, $"*,{First}"));
+        Assert.Equal(ErrorCode.InvalidRequest, SetWithAlterConfigs(client, "/nowhere"));
+        Assert.Equal(ErrorCode.InvalidRequest, AlterCordonedDirectories(client, "2", First, operation: 0).Error);
+        Assert.Equal(ErrorCode.InvalidRequest, AlterCordonedDirectories(client, "", "*", operation: 0).Error);
         AwaitCordoned(client);
         var (exitCode, reported) = NodeProcess.RunToFailure(
             "start", "--data", Path.Combine(_folder.FullName, "other"), "--listen", "127.0.0.1:0", "--cluster-listen", "127.0.0.1:0", "--set",
@@ -68,26 +68,26 @@ public sealed class CordoningTests : IDisposable
         using (var node = new NodeProcess(Both).Start())
         {
             using var client = new WireClient("127.0.0.1", node.Port);
-            Assert.Equal(ErrorCode.None, Set(client, "*"));
-            AwaitError(client);
+            Assert.Equal(ErrorCode.None, SetCordonedDirectories(client, "*"));
+            AwaitTopicCreationRejected(client);
             node.Stop();
         }
 
         using var again = new NodeProcess(Both).Start("--set", $"{Setting}={First}");
         using var later = new WireClient("127.0.0.1", again.Port);
         AwaitCordoned(later, First, Second);
-        Assert.Equal(ErrorCode.InvalidReplicationFactor, Create(later, "refused", 1));
-        Assert.Equal(ErrorCode.None, Ask(later, "1", null, operation: 1).Error);
+        Assert.Equal(ErrorCode.InvalidReplicationFactor, CreateTopic(later, "refused", 1));
+        Assert.Equal(ErrorCode.None, AlterCordonedDirectories(later, "1", null, operation: 1).Error);
         AwaitCordoned(later, First);
         AwaitCreated(later, "taken");
         Assert.Equal([Second], PathsOf(later, "taken"));
     }
 
-    private static ErrorCode Set(WireClient client, string value) => Ask(client, "1", value, operation: 0).Error;
+    private static ErrorCode SetCordonedDirectories(WireClient client, string value) => AlterCordonedDirectories(client, "1", value, operation: 0).Error;
 
-    private static ErrorCode Append(WireClient client, string value) => Ask(client, "1", value, operation: 2).Error;
+    private static ErrorCode AppendCordonedDirectory(WireClient client, string value) => AlterCordonedDirectories(client, "1", value, operation: 2).Error;
 
-    private static (ErrorCode Error, string? Message) Ask(WireClient client, string broker, string? value, sbyte operation)
+    private static (ErrorCode Error, string? Message) AlterCordonedDirectories(WireClient client, string broker, string? value, sbyte operation)
     {
         var response = ((IncrementalAlterConfigsResponse)client.Ask(ApiKey.IncrementalAlterConfigs, 1, new IncrementalAlterConfigsRequest
         {
@@ -99,12 +99,12 @@ public sealed class CordoningTests : IDisposable
         return (response.ErrorCode, response.ErrorMessage);
     }
 
-    private static ErrorCode Replace(WireClient client, string value) => ((AlterConfigsResponse)client.Ask(ApiKey.AlterConfigs, 2, new AlterConfigsRequest
+    private static ErrorCode SetWithAlterConfigs(WireClient client, string value) => ((AlterConfigsResponse)client.Ask(ApiKey.AlterConfigs, 2, new AlterConfigsRequest
     {
         Resources = [new() { ResourceType = 4, ResourceName = "1", Configs = [new() { Name = Setting, Value = value }] }],
     })!).Responses.Single().ErrorCode;
 
-    private static ErrorCode Create(WireClient client, string topic, int partitions, int[]? replicas = null) => ((CreateTopicsResponse)client.Ask(ApiKey.CreateTopics, 7, new CreateTopicsRequest
+    private static ErrorCode CreateTopic(WireClient client, string topic, int partitions, int[]? replicas = null) => ((CreateTopicsResponse)client.Ask(ApiKey.CreateTopics, 7, new CreateTopicsRequest
     {
         TimeoutMs = 60_000,
         Topics =
@@ -115,35 +115,35 @@ public sealed class CordoningTests : IDisposable
         ],
     })!).Topics.Single().ErrorCode;
 
-    private static ErrorCode Move(WireClient client, string topic, string path) => ((AlterReplicaLogDirsResponse)client.Ask(ApiKey.AlterReplicaLogDirs, 2, new AlterReplicaLogDirsRequest
+    private static ErrorCode MoveReplica(WireClient client, string topic, string path) => ((AlterReplicaLogDirsResponse)client.Ask(ApiKey.AlterReplicaLogDirs, 2, new AlterReplicaLogDirsRequest
     {
         Dirs = [new() { Path = path, Topics = [new() { Name = topic, Partitions = [0] }] }],
     })!).Results.Single().Partitions.Single().ErrorCode;
 
-    private static DescribeLogDirsResponse Describe(WireClient client, short version = 5) =>
+    private static DescribeLogDirsResponse DescribeLogDirs(WireClient client, short version = 5) =>
         (DescribeLogDirsResponse)client.Ask(ApiKey.DescribeLogDirs, version, new DescribeLogDirsRequest { Topics = null })!;
 
     private static IEnumerable<string> PathsOf(WireClient client, string topic) =>
-        Describe(client).Results.Where(result => result.Topics.Exists(dirsTopic => dirsTopic.Name == topic)).Select(result => result.LogDir).Order();
+        DescribeLogDirs(client).Results.Where(result => result.Topics.Exists(dirsTopic => dirsTopic.Name == topic)).Select(result => result.LogDir).Order();
 
     private static void AwaitCordoned(WireClient client, params string[] paths)
     {
         Await(
-            () => Describe(client).Results.Where(result => result.IsCordoned).Select(result => result.LogDir).Order().SequenceEqual(paths),
+            () => DescribeLogDirs(client).Results.Where(result => result.IsCordoned).Select(result => result.LogDir).Order().SequenceEqual(paths),
             $"[{string.Join(", ", paths)}] to be cordoned");
-        Assert.DoesNotContain(Describe(client, version: 4).Results, result => result.IsCordoned);
+        Assert.DoesNotContain(DescribeLogDirs(client, version: 4).Results, result => result.IsCordoned);
     }
 
     /// <summary>The controller hears of it a moment after the node itself.</summary>
-    private static void AwaitError(WireClient client)
+    private static void AwaitTopicCreationRejected(WireClient client)
     {
         var count = 0;
-        Await(() => Create(client, $"attempt-{count++}", 1) == ErrorCode.InvalidReplicationFactor, "a new topic to be refused");
+        Await(() => CreateTopic(client, $"attempt-{count++}", 1) == ErrorCode.InvalidReplicationFactor, "a new topic to be refused");
     }
 
     private static void AwaitCreated(WireClient client, string topic)
     {
-        Await(() => Create(client, topic, 1) == ErrorCode.None, "a new topic to be made");
+        Await(() => CreateTopic(client, topic, 1) == ErrorCode.None, "a new topic to be made");
         client.AwaitLeaders(topic);
     }
 

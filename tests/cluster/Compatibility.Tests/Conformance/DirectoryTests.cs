@@ -14,7 +14,7 @@ public sealed class DirectoryTests : IDisposable
         var metadata = PathOf("metadata");
         using (var node = new NodeProcess(PathOf("data")).Start("--set", $"metadata.log.dir={metadata}"))
         {
-            Create(node, "kept");
+            CreateTopic(node, "kept");
             node.Stop();
         }
 
@@ -32,7 +32,7 @@ public sealed class DirectoryTests : IDisposable
         string first = PathOf("first"), second = PathOf("second");
         using (var node = new NodeProcess($"{first},{second}").Start())
         {
-            Create(node, "kept");
+            CreateTopic(node, "kept");
             node.Stop();
         }
 
@@ -46,7 +46,7 @@ public sealed class DirectoryTests : IDisposable
     {
         var first = PathOf("first");
         using var node = new NodeProcess($"{first}/,{PathOf("second")}/").Start();
-        Create(node, "kept");
+        CreateTopic(node, "kept");
         using var client = new WireClient("127.0.0.1", node.Port);
         var described = (DescribeLogDirsResponse)client.Ask(ApiKey.DescribeLogDirs, 5, new DescribeLogDirsRequest { Topics = null })!;
         Assert.Equal([first, PathOf("second")], described.Results.Select(result => result.LogDir).Order());
@@ -62,7 +62,7 @@ public sealed class DirectoryTests : IDisposable
         Assert.Contains(expected, error);
     }
 
-    private static void Create(NodeProcess node, string topic)
+    private static void CreateTopic(NodeProcess node, string topic)
     {
         using var client = new WireClient("127.0.0.1", node.Port);
         client.CreateTopic(topic, partitions: 3);

@@ -272,7 +272,7 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
             var errors = ReadErrorsAsync();
             while (await _process.StandardOutput.ReadLineAsync() is { } line)
             {
-                Keep(line);
+                RecordOutputLine(line);
                 _reads = true;
                 seen.Add(line);
             }
@@ -288,11 +288,11 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
         {
             while (await _process.StandardError.ReadLineAsync() is { } line)
             {
-                Keep(line);
+                RecordOutputLine(line);
             }
         }
 
-        private void Keep(string line)
+        private void RecordOutputLine(string line)
         {
             _output.Enqueue(line);
             if (_output.Count > MaxOutputLines)

@@ -72,7 +72,7 @@ public sealed class LossyLinkTests : IDisposable
             var isNew = seen.Add($"{key} {assignment}");
             var outcomes = TestProfile.IsNightly ? 12 : 40;
             var outcome = isNew ? 0 : random.Next(outcomes);
-            return Count(outcome switch
+            return CountFault(outcome switch
             {
                 0 => new Fault(DelayMs: TestProfile.IsNightly && assignment is not null ? random.Next(7_000) : 0, IsDropped: true),
                 1 => new Fault(DelayMs: random.Next(1_500)),
@@ -87,7 +87,7 @@ public sealed class LossyLinkTests : IDisposable
     public async Task Librdkafka_rebalances_when_every_heartbeat_response_is_late()
     {
         await using var proxy = new LossyProxy(
-            _node.Port, (key, _, _) => key == ApiKey.ConsumerGroupHeartbeat ? Count(new Fault(DelayMs: 1_300)) : default);
+            _node.Port, (key, _, _) => key == ApiKey.ConsumerGroupHeartbeat ? CountFault(new Fault(DelayMs: 1_300)) : default);
         StartNode(proxy);
         await RebalanceAsync(proxy, "confluent-dotnet", "consumer", leaves: false);
     }
@@ -110,7 +110,7 @@ public sealed class LossyLinkTests : IDisposable
         return partitions is null ? null : $"[{string.Join(',', partitions)}]";
     }
 
-    private Fault Count(Fault fault)
+    private Fault CountFault(Fault fault)
     {
         if (fault != default)
         {

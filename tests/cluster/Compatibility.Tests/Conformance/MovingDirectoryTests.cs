@@ -32,20 +32,20 @@ public sealed class MovingDirectoryTests : IDisposable
             using var client = new WireClient("127.0.0.1", node.Port);
             client.CreateTopic(Topic, Partitions);
             Produce(client);
-            Assert.All(Alter(client, Second, 0, 1, 2), error => Assert.Equal(ErrorCode.None, error));
-            AwaitIn(client, Second);
+            Assert.All(MoveReplicas(client, Second, 0, 1, 2), error => Assert.Equal(ErrorCode.None, error));
+            AwaitPartitionsInDirectory(client, Second);
             Produce(client);
-            Assert.Equal(Enumerable.Repeat(2L * Batch, Partitions), Ends(client));
-            Assert.Equal([ErrorCode.ReplicaNotAvailable], Alter(client, Second, Partitions));
-            Assert.Equal([ErrorCode.LogDirNotFound], Alter(client, Path.Combine(_folder.FullName, "third"), 0));
+            Assert.Equal(Enumerable.Repeat(2L * Batch, Partitions), ListEndOffsets(client));
+            Assert.Equal([ErrorCode.ReplicaNotAvailable], MoveReplicas(client, Second, Partitions));
+            Assert.Equal([ErrorCode.LogDirNotFound], MoveReplicas(client, Path.Combine(_folder.FullName, "third"), 0));
             node.Stop();
         }
 
         using var again = new NodeProcess(Both).Start();
         using var later = new WireClient("127.0.0.1", again.Port);
         later.AwaitLeaders(Topic, Partitions);
-        Assert.Equal(Enumerable.Repeat(2L * Batch, Partitions), Ends(later));
-        AwaitIn(later, Second);
+        Assert.Equal(Enumerable.Repeat(2L * Batch, Partitions), ListEndOffsets(later));
+        AwaitPartitionsInDirectory(later, Second);
         Assert.Empty(Directory.GetDirectories(First, $"{Topic}*"));
     }
 
@@ -64,7 +64,7 @@ public sealed class MovingDirectoryTests : IDisposable
         File.WriteAllText(plan, $$"""{"version":1,"partitions":[{{string.Join(',', partitions)}}]}""");
         var begun = KafkaTools.Run(libraries, Reassign, node.Address, "--reassignment-json-file", plan, "--execute");
         Assert.Contains($"{First} for replica {Topic}-0", begun);
-        AwaitIn(client, First);
+        AwaitPartitionsInDirectory(client, First);
         var verified = KafkaTools.Run(libraries, Reassign, node.Address, "--reassignment-json-file", plan, "--verify");
         Assert.All(
             Enumerable.Range(0, Partitions),
@@ -73,7 +73,7 @@ public sealed class MovingDirectoryTests : IDisposable
         Assert.Matches($$"""\{"partitions":\[\],"error":null,"logDir":"{{Second}}"\}""", described);
         Assert.Matches($$"""\{"partition":"{{Topic}}-0","size":\d+,"offsetLag":0,"isFuture":false\}""", described);
         Produce(client);
-        Assert.Equal(Enumerable.Repeat(2L * Batch, Partitions), Ends(client));
+        Assert.Equal(Enumerable.Repeat(2L * Batch, Partitions), ListEndOffsets(client));
     }
 
     private static void Produce(WireClient client)
@@ -99,13 +99,13 @@ public sealed class MovingDirectoryTests : IDisposable
         Assert.All(response.Responses[0].PartitionResponses, partition => Assert.Equal(ErrorCode.None, partition.ErrorCode));
     }
 
-    private static IEnumerable<ErrorCode> Alter(WireClient client, string path, params int[] partitions) =>
+    private static IEnumerable<ErrorCode> MoveReplicas(WireClient client, string path, params int[] partitions) =>
         ((AlterReplicaLogDirsResponse)client.Ask(ApiKey.AlterReplicaLogDirs, 2, new AlterReplicaLogDirsRequest
         {
             Dirs = [new() { Path = path, Topics = [new() { Name = Topic, Partitions = [.. partitions] }] }],
         })!).Results[0].Partitions.Select(partition => partition.ErrorCode);
 
-    private static IEnumerable<long> Ends(WireClient client) => ((ListOffsetsResponse)client.Ask(ApiKey.ListOffsets, 7, new ListOffsetsRequest
+    private static IEnumerable<long> ListEndOffsets(WireClient client) => ((ListOffsetsResponse)client.Ask(ApiKey.ListOffsets, 7, new ListOffsetsRequest
     {
         ReplicaId = -1,
         Topics =
@@ -122,9 +122,9 @@ public sealed class MovingDirectoryTests : IDisposable
         ],
     })!).Topics[0].Partitions.Select(partition => partition.Offset);
 
-    private static void AwaitIn(WireClient client, string path) => Wait.Until(() => AreIn(client, path), () => path);
+    private static void AwaitPartitionsInDirectory(WireClient client, string path) => Wait.Until(() => AreAllPartitionsInDirectory(client, path), () => path);
 
-    private static bool AreIn(WireClient client, string path)
+    private static bool AreAllPartitionsInDirectory(WireClient client, string path)
     {
         var described = (DescribeLogDirsResponse)client.Ask(ApiKey.DescribeLogDirs, 4, new DescribeLogDirsRequest { Topics = null })!;
         Assert.All(described.Results, result => Assert.Equal(ErrorCode.None, result.ErrorCode));

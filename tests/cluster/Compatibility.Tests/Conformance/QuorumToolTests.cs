@@ -33,8 +33,8 @@ public sealed partial class QuorumToolTests : IDisposable
         Task.WaitAll([.. Enumerable.Range(0, 3).Select(index => Task.Run(() => Start(index)))]);
         Start(3, more: ["--set", "controller.quorum.auto.join.enable=false"]);
         var status = Run(libraries, Quorum, "describe", "--status");
-        Assert.Equal([1, 2, 3], IdsIn(status, "CurrentVoters"));
-        Assert.Equal([4], IdsIn(status, "CurrentObservers"));
+        Assert.Equal([1, 2, 3], ParseNodeIds(status, "CurrentVoters"));
+        Assert.Equal([4], ParseNodeIds(status, "CurrentObservers"));
         var roles = Run(libraries, Quorum, "describe", "--replication").Split('\n', StringSplitOptions.RemoveEmptyEntries)[1..]
             .Select(line => line.TrimEnd().Split('\t'))
             .ToLookup(line => line[^1], line => int.Parse(line[0], System.Globalization.CultureInfo.InvariantCulture));
@@ -44,14 +44,14 @@ public sealed partial class QuorumToolTests : IDisposable
         // leadership: the tool then asks the next leader, which reports an unknown voter. A newly elected leader
         // returns a retriable error, which the tool does not retry.
         var leader = roles["Leader"].Single();
-        string[] remove = ["remove-controller", "--controller-id", $"{leader}", "--controller-directory-id", DirectoryIn(_nodes[leader - 1])];
+        string[] remove = ["remove-controller", "--controller-id", $"{leader}", "--controller-directory-id", ReadDirectoryId(_nodes[leader - 1])];
         int[] left = [.. Enumerable.Range(1, 3).Where(id => id != leader)];
         Assert.True(
-            Enumerable.Range(0, 3).Any(_ => RunForExitCode(libraries, Quorum, remove) == 0 || Voters().SequenceEqual(left)),
+            Enumerable.Range(0, 3).Any(_ => RunForExitCode(libraries, Quorum, remove) == 0 || GetVoterIds().SequenceEqual(left)),
             $"The tool refuses {string.Join(' ', remove)}");
         Await(
             "the voter to be gone",
-            () => Voters().SequenceEqual(left) && IdsIn(Run(libraries, Quorum, "describe", "--status"), "CurrentVoters").SequenceEqual(left));
+            () => GetVoterIds().SequenceEqual(left) && ParseNodeIds(Run(libraries, Quorum, "describe", "--status"), "CurrentVoters").SequenceEqual(left));
         Assert.NotEqual(0, RunForExitCode(libraries, Quorum, remove));
 
         var properties = Path.Combine(_nodes[3].Data, "controller.properties");
@@ -66,8 +66,8 @@ public sealed partial class QuorumToolTests : IDisposable
         Await(
             "the follower to vote",
             () =>
-                Voters().SequenceEqual([.. left, 4])
-                    && IdsIn(Run(libraries, Quorum, "describe", "--status"), "CurrentVoters").SequenceEqual([.. left, 4]));
+                GetVoterIds().SequenceEqual([.. left, 4])
+                    && ParseNodeIds(Run(libraries, Quorum, "describe", "--status"), "CurrentVoters").SequenceEqual([.. left, 4]));
         Assert.NotEqual(0, RunForExitCode(libraries, Quorum, "--command-config", properties, "add-controller"));
     }
 
@@ -83,13 +83,13 @@ public sealed partial class QuorumToolTests : IDisposable
         Await(
             "all three to vote",
             () =>
-                Voters().SequenceEqual([1, 2, 3]) && IdsIn(Run(libraries, Quorum, "describe", "--status"), "CurrentVoters").SequenceEqual([1, 2, 3]));
+                GetVoterIds().SequenceEqual([1, 2, 3]) && ParseNodeIds(Run(libraries, Quorum, "describe", "--status"), "CurrentVoters").SequenceEqual([1, 2, 3]));
         _nodes[0].Kill();
         Await(
             "a topic to be made without the first",
             () => RunForExitCode(libraries, Topics, "--create", "--topic", "late", "--replica-assignment", "2:3", "--if-not-exists") == 0);
         Assert.Contains("early", Run(libraries, Topics, "--list"));
-        Assert.Equal([1, 2, 3], IdsIn(Run(libraries, Quorum, "describe", "--status"), "CurrentVoters"));
+        Assert.Equal([1, 2, 3], ParseNodeIds(Run(libraries, Quorum, "describe", "--status"), "CurrentVoters"));
     }
 
     [SkippableFact]
@@ -105,31 +105,31 @@ public sealed partial class QuorumToolTests : IDisposable
         Await(
             "4 to be eligible",
             () =>
-                Kept() == ("3", "4")
+                GetIsrAndEligibleReplicas() == ("3", "4")
                     && Regex.IsMatch(
-                        Describe(libraries), @"Leader: 3\s+Replicas: 3,4\s+Isr: 3\s+Elr: 4\s+LastKnownElr:\s*$", RegexOptions.Multiline));
+                        DescribeKeptTopic(libraries), @"Leader: 3\s+Replicas: 3,4\s+Isr: 3\s+Elr: 4\s+LastKnownElr:\s*$", RegexOptions.Multiline));
         Assert.Equal(0, _nodes[2].Stop());
         Await(
             "both to be eligible",
             () =>
-                Kept() == ("", "3,4")
+                GetIsrAndEligibleReplicas() == ("", "3,4")
                     && Regex.IsMatch(
-                        Describe(libraries), @"Leader: none\s+Replicas: 3,4\s+Isr:\s+Elr: 4,3\s+LastKnownElr: 3\s*$", RegexOptions.Multiline));
+                        DescribeKeptTopic(libraries), @"Leader: none\s+Replicas: 3,4\s+Isr:\s+Elr: 4,3\s+LastKnownElr: 3\s*$", RegexOptions.Multiline));
         // It was killed, and may lack records; the other one closed its log.
         Start(3, more: two);
         Await(
             "4 not to be eligible",
             () =>
-                Kept() == ("", "3")
+                GetIsrAndEligibleReplicas() == ("", "3")
                     && Regex.IsMatch(
-                        Describe(libraries), @"Leader: none\s+Replicas: 3,4\s+Isr:\s+Elr: 3\s+LastKnownElr: 3\s*$", RegexOptions.Multiline));
+                        DescribeKeptTopic(libraries), @"Leader: none\s+Replicas: 3,4\s+Isr:\s+Elr: 3\s+LastKnownElr: 3\s*$", RegexOptions.Multiline));
         Start(2, more: two);
         Await(
             "both to be in sync",
             () =>
-                Kept() == ("3,4", "")
+                GetIsrAndEligibleReplicas() == ("3,4", "")
                     && Regex.IsMatch(
-                        Describe(libraries), @"Leader: 3\s+Replicas: 3,4\s+Isr: 3,4\s+Elr:\s+LastKnownElr:\s*$", RegexOptions.Multiline));
+                        DescribeKeptTopic(libraries), @"Leader: 3\s+Replicas: 3,4\s+Isr: 3,4\s+Elr:\s+LastKnownElr:\s*$", RegexOptions.Multiline));
     }
 
     [SkippableFact]
@@ -152,7 +152,7 @@ public sealed partial class QuorumToolTests : IDisposable
         Assert.NotEqual(0, RunForExitCode(libraries, Features, "disable", "--feature", "kraft.version"));
     }
 
-    private string Describe(string libraries) => Run(libraries, Topics, "--describe", "--topic", "kept");
+    private string DescribeKeptTopic(string libraries) => Run(libraries, Topics, "--describe", "--topic", "kept");
 
     private void Start(int index, bool alone = false, params string[] more) => _nodes[index].Start(
     [
@@ -169,12 +169,12 @@ public sealed partial class QuorumToolTests : IDisposable
     private static void Await(string what, Func<bool> condition) => Wait.Until(condition, () => what);
 
     /// <summary>Queries a node directly. The tool takes seconds, so it runs only once the voters are as expected.</summary>
-    private IEnumerable<int> Voters() => Ask<DescribeQuorumResponse>(
+    private IEnumerable<int> GetVoterIds() => Ask<DescribeQuorumResponse>(
         ApiKey.DescribeQuorum, 2, new DescribeQuorumRequest { Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new()] }] })
         .Topics.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.CurrentVoters).Select(voter => voter.ReplicaId).Order();
 
     /// <summary>Likewise the replicas of the topic "kept" that are in sync, and those that are eligible beside them.</summary>
-    private (string InSync, string Eligible) Kept()
+    private (string InSync, string Eligible) GetIsrAndEligibleReplicas()
     {
         var kept = Ask<DescribeTopicPartitionsResponse>(
             ApiKey.DescribeTopicPartitions, 0, new DescribeTopicPartitionsRequest { Topics = [new() { Name = "kept" }] })
@@ -192,13 +192,13 @@ public sealed partial class QuorumToolTests : IDisposable
     }
 
     /// <summary>From a line such as <c>CurrentVoters: [{"id": 1, "directoryId": …}, …]</c>.</summary>
-    private static int[] IdsIn(string status, string what)
+    private static int[] ParseNodeIds(string status, string what)
     {
         var line = status.Split('\n').Single(line => line.StartsWith($"{what}:", StringComparison.Ordinal));
         return [.. Id().Matches(line).Select(match => int.Parse(match.Groups[1].Value, System.Globalization.CultureInfo.InvariantCulture))];
     }
 
-    private static string DirectoryIn(NodeProcess node) =>
+    private static string ReadDirectoryId(NodeProcess node) =>
         File.ReadLines(Path.Combine(node.Data, "meta.properties"))
             .Single(line => line.StartsWith("directory.id=", StringComparison.Ordinal))["directory.id=".Length..];
 

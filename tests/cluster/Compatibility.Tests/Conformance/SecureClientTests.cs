@@ -64,7 +64,7 @@ public sealed class SecureClientTests(SecureNode node) : IClassFixture<SecureNod
     [SkippableFact]
     public void Java_and_librdkafka_log_in()
     {
-        Clients.Kcat("for java\n"u8.ToArray(), [.. Login("secret"), "-t", "by-java", "-P"]);
+        Clients.Kcat("for java\n"u8.ToArray(), [.. GetKcatLoginArguments("secret"), "-t", "by-java", "-P"]);
         var settings = node.Certificates.Write("java.properties", $"""
             security.protocol=SASL_SSL
             ssl.truststore.type=PEM
@@ -96,7 +96,7 @@ public sealed class SecureClientTests(SecureNode node) : IClassFixture<SecureNod
     [InlineData("milena-client")]
     public void A_client_with_settings_in_a_file_logs_in_and_reads_what_it_wrote(string client)
     {
-        var settings = Settings(client, "secret");
+        var settings = WriteClientSettings(client, "secret");
         var topics = ClientPrograms.Run(client, "produce", settings, $"by-{client}", "3");
         Assert.Equal(5, topics.Length);
         Assert.Equal(3, ClientPrograms.Run(client, "read", settings, "3", topics[0]).Length);
@@ -107,37 +107,37 @@ public sealed class SecureClientTests(SecureNode node) : IClassFixture<SecureNod
     {
         Assert.Contains(
             "by-milena",
-            Milena(0, "topic", "create", "by-milena", "--command-config", Settings("milena", "secret"))
-                + Milena(0, "topic", "list", "--command-config", Settings("milena", "secret")),
+            RunMilena(0, "topic", "create", "by-milena", "--command-config", WriteClientSettings("milena", "secret"))
+                + RunMilena(0, "topic", "list", "--command-config", WriteClientSettings("milena", "secret")),
             StringComparison.Ordinal);
         Assert.Contains(
             "wrong user name or password",
-            Milena(Unreachable, "topic", "list", "--command-config", Settings("wrong", "wrong")),
+            RunMilena(Unreachable, "topic", "list", "--command-config", WriteClientSettings("wrong", "wrong")),
             StringComparison.Ordinal);
-        Assert.Contains("expects TLS", Milena(Unreachable, "topic", "list", "--server", node.Sasl), StringComparison.Ordinal);
+        Assert.Contains("expects TLS", RunMilena(Unreachable, "topic", "list", "--server", node.Sasl), StringComparison.Ordinal);
         var strange = node.Certificates.Write(
             "strange.properties",
             $"bootstrap.servers={node.Sasl}\nsecurity.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.username=alice\nsasl.password=secret\n");
-        Assert.Contains("is not trusted here", Milena(Unreachable, "topic", "list", "--command-config", strange), StringComparison.Ordinal);
+        Assert.Contains("is not trusted here", RunMilena(Unreachable, "topic", "list", "--command-config", strange), StringComparison.Ordinal);
     }
 
     [SkippableFact]
     public void A_wrong_password_is_reported_to_the_client_and_the_operator()
     {
         Clients.Need("kcat", "apt-get install kcat");
-        using var kcat = new RunningProgram(["kcat", .. Login("wrong"), "-L", "-m", Clients.KcatTimeout]);
+        using var kcat = new RunningProgram(["kcat", .. GetKcatLoginArguments("wrong"), "-L", "-m", Clients.KcatTimeout]);
         kcat.AwaitOutput("wrong user name or password");
         node.AwaitOutput("unknown user 'alice'");
     }
 
-    private string[] Login(string password) =>
+    private string[] GetKcatLoginArguments(string password) =>
     [
         "-b", node.Sasl, "-X", "security.protocol=SASL_SSL", "-X", $"ssl.ca.location={node.Certificates.Authority}", "-X", "sasl.mechanism=PLAIN",
         "-X", "sasl.username=alice", "-X", $"sasl.password={password}",
     ];
 
     /// <summary>By librdkafka's names, which Milena's client takes too.</summary>
-    private string Settings(string name, string password) => node.Certificates.Write($"{name}.properties", $"""
+    private string WriteClientSettings(string name, string password) => node.Certificates.Write($"{name}.properties", $"""
         bootstrap.servers={node.Sasl}
         security.protocol=SASL_SSL
         ssl.ca.location={node.Certificates.Authority}
@@ -147,7 +147,7 @@ public sealed class SecureClientTests(SecureNode node) : IClassFixture<SecureNod
         """);
 
     /// <returns>All that it prints.</returns>
-    private static string Milena(int exitCode, params string[] arguments)
+    private static string RunMilena(int exitCode, params string[] arguments)
     {
         var result = NodeProcess.Run(arguments);
         Assert.True(result.ExitCode == exitCode, $"{result}");

@@ -50,8 +50,8 @@ public sealed class ThrottledMoveTests : IDisposable
     public void A_partition_moves_to_another_node_no_faster_than_its_limit_which_is_taken_back_afterwards()
     {
         Skip.IfNot(TestProfile.IsNightly, "it runs Kafka's tools for a minute; PROFILE=nightly has it");
-        var libraries = Begin("1:2");
-        var plan = Plan("""{"topic":"moved","partition":0,"replicas":[3,2]}""");
+        var libraries = StartClusterAndFillTopic("1:2");
+        var plan = WriteReassignmentPlan("""{"topic":"moved","partition":0,"replicas":[3,2]}""");
         using var move = new Move(() => BytesIn(DirectoriesOf(3)));
         Run(libraries, Reassign, "--reassignment-json-file", plan, "--execute", "--throttle", $"{BytesPerSecond}");
         Assert.Equal($"{BytesPerSecond}", SettingOf(1, "leader.replication.throttled.rate"));
@@ -72,9 +72,9 @@ public sealed class ThrottledMoveTests : IDisposable
     public void A_replica_moves_to_another_log_directory_no_faster_than_its_limit_which_is_taken_back_afterwards()
     {
         Skip.IfNot(TestProfile.IsNightly, "it runs Kafka's tools for a minute; PROFILE=nightly has it");
-        var libraries = Begin("1:2");
+        var libraries = StartClusterAndFillTopic("1:2");
         var to = DirectoriesOf(1).Single(path => !Directory.Exists(Path.Combine(path, $"{Topic}-0")));
-        var plan = Plan($$"""{"topic":"moved","partition":0,"replicas":[1,2],"log_dirs":["{{to}}","any"]}""");
+        var plan = WriteReassignmentPlan($$"""{"topic":"moved","partition":0,"replicas":[1,2],"log_dirs":["{{to}}","any"]}""");
         using var move = new Move(() => BytesIn(to));
         Run(libraries, Reassign, "--reassignment-json-file", plan, "--execute", "--replica-alter-log-dirs-throttle", $"{BytesPerSecond}");
         Assert.Equal($"{BytesPerSecond}", SettingOf(1, "replica.alter.log.dirs.io.max.bytes.per.second"));
@@ -87,7 +87,7 @@ public sealed class ThrottledMoveTests : IDisposable
     private string[] DirectoriesOf(int id) => [Path.Combine(_folder.FullName, $"{id}", "first"), Path.Combine(_folder.FullName, $"{id}", "second")];
 
     /// <summary>Three nodes, and the topic with all that is to move.</summary>
-    private string Begin(string replicas)
+    private string StartClusterAndFillTopic(string replicas)
     {
         var libraries = KafkaTools.Libraries();
         Task.WaitAll([.. Enumerable.Range(0, 3).Select(index => Task.Run(() => _nodes[index].Start(
@@ -112,7 +112,7 @@ public sealed class ThrottledMoveTests : IDisposable
         return libraries;
     }
 
-    private string Plan(string partition)
+    private string WriteReassignmentPlan(string partition)
     {
         var path = Path.Combine(_folder.FullName, "plan.json");
         File.WriteAllText(path, $$"""{"version":1,"partitions":[{{partition}}]}""");

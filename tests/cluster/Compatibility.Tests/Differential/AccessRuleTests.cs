@@ -73,7 +73,7 @@ public sealed class AccessRuleTests(GuardedPeers peers) : IClassFixture<GuardedP
                 Rules.Topic("other-cluster", Rules.Describe, type: 4), Rules.Topic("kept", Rules.Describe, denies: true, host: "10.0.0.1"),
             ],
         }),
-        (ApiKey.DescribeAcls, Rule, session => Settled(session, "kept", Rules.Describe, Rules.Filter("kept"))),
+        (ApiKey.DescribeAcls, Rule, session => AwaitAclBeforeRequest(session, "kept", Rules.Describe, Rules.Filter("kept"))),
         (ApiKey.DescribeAcls, Rule, _ => Rules.Filter("kept", pattern: 2, operation: Rules.All)),
         (ApiKey.DescribeAcls, Rule, _ => Rules.Filter("ke", pattern: 4)),
         (ApiKey.DescribeAcls, Rule, _ => Rules.Filter("kept", principal: "User:nobody")),
@@ -92,7 +92,7 @@ public sealed class AccessRuleTests(GuardedPeers peers) : IClassFixture<GuardedP
             "denied",
             session =>
             {
-                Scenarios.Coordinated(session);
+                Scenarios.AwaitGroupCoordinators(session);
                 foreach (var topic in topics.Take(3))
                 {
                     session.Topic(topic);
@@ -109,13 +109,13 @@ public sealed class AccessRuleTests(GuardedPeers peers) : IClassFixture<GuardedP
                         Rules.Topic("*", Rules.Read, principal: "User:somebody"),
                     ],
                 });
-                Settled(session, "*", Rules.Read, Rules.Filter());
+                AwaitAclBeforeRequest(session, "*", Rules.Read, Rules.Filter());
             },
             [.. Requests(topics)]);
     }
 
     /// <summary>Waits until the broker knows the rule that was added last. Kafka applies the rules of one request one by one.</summary>
-    private static DescribeAclsRequest Settled(Session session, string name, sbyte operation, DescribeAclsRequest next)
+    private static DescribeAclsRequest AwaitAclBeforeRequest(Session session, string name, sbyte operation, DescribeAclsRequest next)
     {
         var last = Rules.Filter(name, pattern: 3, operation: operation);
         Session.Await("rule", () => session.Prepare<DescribeAclsResponse>(ApiKey.DescribeAcls, Rule, last).Resources.Count > 0);

@@ -53,15 +53,15 @@ public sealed class CompactionTests : IDiskErrorSink
         Assert.DoesNotContain("Mismatches", dump, StringComparison.Ordinal);
         Assert.DoesNotContain("isvalid: false", dump, StringComparison.Ordinal);
 
-        var kept = Records(theirs);
+        var kept = ReadRecords(theirs);
         Assert.InRange(kept.Count, 100, written / 2);
-        Assert.Equal(kept, Records(ours));
+        Assert.Equal(kept, ReadRecords(ours));
 
-        GoOnIn(kafka.Data);
+        OverwriteKeysAndCompact(kafka.Data);
     }
 
     /// <summary>Every key gets a new value in the directory that Kafka has left: of its own records none is to stay.</summary>
-    private void GoOnIn(string data)
+    private void OverwriteKeysAndCompact(string data)
     {
         var environment = new LogEnvironment(PhysicalDisk.Instance, TimeProvider.System, new Random(1), this);
         Assert.True(LogDirectory.TryOpen(data, KafkaProcess.ClusterId, 1, environment, out var directory, out var problem), problem);
@@ -87,7 +87,7 @@ public sealed class CompactionTests : IDiskErrorSink
 
             Assert.Equal(
                 Enumerable.Range(0, Keys).Select(key => from + key),
-                Records(log).Select(record => long.Parse(record.Split(' ')[0], CultureInfo.InvariantCulture)));
+                ReadRecords(log).Select(record => long.Parse(record.Split(' ')[0], CultureInfo.InvariantCulture)));
         }
     }
 
@@ -148,14 +148,14 @@ public sealed class CompactionTests : IDiskErrorSink
         folder, new LogSettings { CleanupPolicy = CleanupPolicies.Compact },
         new LogEnvironment(PhysicalDisk.Instance, TimeProvider.System, new Random(1), this), new LogRecovery(CleanShutdown: true));
 
-    private List<string> Records(string folder)
+    private List<string> ReadRecords(string folder)
     {
         using var log = Open(folder);
         Assert.True(log.Recovery.IsClean, log.Recovery.ToString());
-        return Records(log);
+        return ReadRecords(log);
     }
 
-    private static List<string> Records(Log log)
+    private static List<string> ReadRecords(Log log)
     {
         var records = new List<string>();
         LogReplay.Run(log, log.LogStartOffset, log.LogEndOffset, (in RecordBatchHeader header, in RecordView record) => records.Add(

@@ -160,7 +160,7 @@ public sealed class EffectTests(EffectTests.LongWindows peers, ITestOutputHelper
         const string Member = "AAAAAAAAAAAAAAAAAAAAAQ";
         broker.Append(name, partitions: 1, Batches.Plain(records: 10, valueBytes: 10_000), count: 50);
         broker.Configure(GroupResource, name, "share.auto.offset.reset", "earliest");
-        Scenarios.Coordinated(broker.Admin);
+        Scenarios.AwaitGroupCoordinators(broker.Admin);
         var heartbeat = new ShareGroupHeartbeatRequest { GroupId = name, MemberId = Member, SubscribedTopicNames = [name] };
         Session.Await("an assignment", () =>
         {

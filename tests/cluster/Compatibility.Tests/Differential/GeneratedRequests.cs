@@ -23,9 +23,9 @@ public sealed class GeneratedRequests(int seed)
         session.Topic(_topics[0], 2, ("max.message.bytes", "4000"));
         session.Topic(_topics[1], 2, ("message.timestamp.type", "LogAppendTime"));
         session.Topic(_topics[2], 2, ("cleanup.policy", "compact"));
-        Scenarios.Coordinated(session);
+        Scenarios.AwaitGroupCoordinators(session);
         // Both groups are there from the start: a commit that is refused makes a group in Kafka's memory, and none here.
-        Array.ForEach(_groups, group => Scenarios.Committed(session, group, _topics[0]));
+        Array.ForEach(_groups, group => Scenarios.CommitOffset(session, group, _topics[0]));
     }
 
     /// <returns>The API, its version, and the request, which asks its side for ids that are its own.</returns>
@@ -52,15 +52,15 @@ public sealed class GeneratedRequests(int seed)
         return (key, version, make(version));
     }
 
-    private T One<T>(params ReadOnlySpan<T> choices) => choices[_random.Next(choices.Length)];
+    private T PickOne<T>(params ReadOnlySpan<T> choices) => choices[_random.Next(choices.Length)];
 
-    private string Topic() => _random.Next(12) == 0 ? "no-such-topic" : One<string>(_topics);
+    private string PickTopic() => _random.Next(12) == 0 ? "no-such-topic" : PickOne<string>(_topics);
 
-    private int Partition() => One(0, 0, 0, 1, 1, 2, -1);
+    private int PickPartition() => PickOne(0, 0, 0, 1, 1, 2, -1);
 
-    private long Offset() => One(0L, 0, 1, 2, 5, 9, 30, -1, long.MaxValue);
+    private long PickOffset() => PickOne(0L, 0, 1, 2, 5, 9, 30, -1, long.MaxValue);
 
-    private int Epoch() => One(-1, -1, 0, 0, 1, 7);
+    private int PickEpoch() => PickOne(-1, -1, 0, 0, 1, 7);
 
     /// <summary>The id of a topic on the side that is asked; of one that is not there, an id that nobody has.</summary>
     private static Guid IdOf(Session session, string topic) =>
@@ -68,10 +68,10 @@ public sealed class GeneratedRequests(int seed)
 
     private Func<Session, IRequestMessage> Produce(short version)
     {
-        var topic = Topic();
-        var partition = Partition();
-        var acks = One<short>(-1, -1, 1);
-        var records = Records();
+        var topic = PickTopic();
+        var partition = PickPartition();
+        var acks = PickOne<short>(-1, -1, 1);
+        var records = GenerateRecordBatch();
         var nameInRequest = version >= 13 ? "" : topic;
         return session => new ProduceRequest
         {
@@ -90,7 +90,7 @@ public sealed class GeneratedRequests(int seed)
         };
     }
 
-    private byte[] Records()
+    private byte[] GenerateRecordBatch()
     {
         if (_random.Next(5) == 0)
         {
@@ -98,16 +98,16 @@ public sealed class GeneratedRequests(int seed)
         }
 
         // zstd is left out: whether it is understood depends on the version, which a scenario looks at.
-        var codec = One(CompressionCodec.None, CompressionCodec.None, CompressionCodec.Gzip, CompressionCodec.Lz4, CompressionCodec.Snappy);
+        var codec = PickOne(CompressionCodec.None, CompressionCodec.None, CompressionCodec.Gzip, CompressionCodec.Lz4, CompressionCodec.Snappy);
         var idempotent = _random.Next(3) == 0;
         long producerId = RecordBatchHeader.None;
         var producerEpoch = (short)RecordBatchHeader.None;
         int baseSequence = RecordBatchHeader.None;
         if (idempotent)
         {
-            producerId = One(70L, 71);
-            producerEpoch = One<short>(0, 0, 1);
-            baseSequence = One(0, 0, 1, 2, 3, 5);
+            producerId = PickOne(70L, 71);
+            producerEpoch = PickOne<short>(0, 0, 1);
+            baseSequence = PickOne(0, 0, 1, 2, 3, 5);
         }
 
         using var builder = new RecordBatchBuilder
@@ -118,10 +118,10 @@ public sealed class GeneratedRequests(int seed)
             BaseSequence = baseSequence,
         };
         var keyed = _random.Next(4) != 0;
-        for (var count = One(1, 2, 3, 10); count > 0; count--)
+        for (var count = PickOne(1, 2, 3, 10); count > 0; count--)
         {
             var key = keyed ? Encoding.ASCII.GetBytes($"key {_random.Next(5)}") : null;
-            builder.Add(Now + _random.Next(1000), key, _random.Next(6) == 0 ? null : new byte[One(0, 1, 30, 900)]);
+            builder.Add(Now + _random.Next(1000), key, _random.Next(6) == 0 ? null : new byte[PickOne(0, 1, 30, 900)]);
         }
 
         return builder.Build();
@@ -129,13 +129,13 @@ public sealed class GeneratedRequests(int seed)
 
     private Func<Session, IRequestMessage> Fetch(short version)
     {
-        var topic = Topic();
-        var partition = Partition();
-        var offset = Offset();
-        var epoch = Epoch();
-        var bytes = One(1 << 20, 1 << 20, 100, 0);
-        var partitionBytes = One(1 << 20, 1 << 20, 100, 0);
-        var isolation = One<sbyte>(0, 1);
+        var topic = PickTopic();
+        var partition = PickPartition();
+        var offset = PickOffset();
+        var epoch = PickEpoch();
+        var bytes = PickOne(1 << 20, 1 << 20, 100, 0);
+        var partitionBytes = PickOne(1 << 20, 1 << 20, 100, 0);
+        var isolation = PickOne<sbyte>(0, 1);
         var nameInRequest = version >= 13 ? "" : topic;
         var currentLeaderEpoch = version >= 9 ? epoch : -1;
         return session => new FetchRequest
@@ -169,7 +169,7 @@ public sealed class GeneratedRequests(int seed)
 
     private Func<Session, IRequestMessage> ListOffsets(short version)
     {
-        var isolationLevel = version >= 2 ? One<sbyte>(0, 1) : (sbyte)0;
+        var isolationLevel = version >= 2 ? PickOne<sbyte>(0, 1) : (sbyte)0;
         var request = new ListOffsetsRequest
         {
             ReplicaId = -1,
@@ -179,14 +179,14 @@ public sealed class GeneratedRequests(int seed)
                 new()
                 {
                     // Times that a broker stamped are its own; and of the largest timestamp Kafka tells even when its record was deleted.
-                    Name = One(_topics[0], _topics[2], "no-such-topic"),
+                    Name = PickOne(_topics[0], _topics[2], "no-such-topic"),
                     Partitions =
                     [
                         new()
                         {
-                            PartitionIndex = Partition(),
-                            Timestamp = One(-1L, -2, 0, Now, Now + 500, Now + 5000),
-                            CurrentLeaderEpoch = version >= 4 ? Epoch() : -1
+                            PartitionIndex = PickPartition(),
+                            Timestamp = PickOne(-1L, -2, 0, Now, Now + 500, Now + 5000),
+                            CurrentLeaderEpoch = version >= 4 ? PickEpoch() : -1
                         }
                     ],
                 },
@@ -202,7 +202,7 @@ public sealed class GeneratedRequests(int seed)
             ReplicaId = -1,
             Topics =
             [
-                new() { Topic = Topic(), Partitions = [new() { Partition = Partition(), CurrentLeaderEpoch = Epoch(), LeaderEpoch = Epoch() }] }
+                new() { Topic = PickTopic(), Partitions = [new() { Partition = PickPartition(), CurrentLeaderEpoch = PickEpoch(), LeaderEpoch = PickEpoch() }] }
             ],
         };
         return _ => request;
@@ -213,20 +213,20 @@ public sealed class GeneratedRequests(int seed)
         var request = new DeleteRecordsRequest
         {
             TimeoutMs = 60_000,
-            Topics = [new() { Name = Topic(), Partitions = [new() { PartitionIndex = One(0, 1, 2), Offset = One(0L, 1, 2, 3, -1, -2, 1000) }] }],
+            Topics = [new() { Name = PickTopic(), Partitions = [new() { PartitionIndex = PickOne(0, 1, 2), Offset = PickOne(0L, 1, 2, 3, -1, -2, 1000) }] }],
         };
         return _ => request;
     }
 
     private Func<Session, IRequestMessage> OffsetCommit(short version)
     {
-        var group = Group();
-        var topic = Topic();
-        var partition = Partition();
-        var offset = One(0L, 3, 17, -1);
-        var generation = One(-1, -1, -1, 5);
-        var member = One("", "", "", "stranger");
-        var metadata = One("", "note", null, new string('m', 5000));
+        var group = PickGroup();
+        var topic = PickTopic();
+        var partition = PickPartition();
+        var offset = PickOne(0L, 3, 17, -1);
+        var generation = PickOne(-1, -1, -1, 5);
+        var member = PickOne("", "", "", "stranger");
+        var metadata = PickOne("", "note", null, new string('m', 5000));
         var nameInRequest = version >= 10 ? "" : topic;
         return session => new OffsetCommitRequest
         {
@@ -247,9 +247,9 @@ public sealed class GeneratedRequests(int seed)
 
     private Func<Session, IRequestMessage> OffsetFetch(short version)
     {
-        var group = Group();
-        var topic = Topic();
-        var partition = Partition();
+        var group = PickGroup();
+        var topic = PickTopic();
+        var partition = PickPartition();
         var all = version >= 2 && _random.Next(3) == 0;
         return session =>
         {
@@ -278,8 +278,8 @@ public sealed class GeneratedRequests(int seed)
     {
         var request = new OffsetDeleteRequest
         {
-            GroupId = Group(),
-            Topics = [new() { Name = Topic(), Partitions = [new() { PartitionIndex = One(0, 1) }] }]
+            GroupId = PickGroup(),
+            Topics = [new() { Name = PickTopic(), Partitions = [new() { PartitionIndex = PickOne(0, 1) }] }]
         };
         return _ => request;
     }
@@ -294,15 +294,15 @@ public sealed class GeneratedRequests(int seed)
             [
                 new()
                 {
-                    Name = One("fresh", _topics[0], "", "a/b", "a.b", "a_b", new string('n', 249), new string('n', 250)),
-                    NumPartitions = One(-1, 1, 1, 3, 0, -5),
-                    ReplicationFactor = One<short>(-1, 1, 1, 0, 2),
+                    Name = PickOne("fresh", _topics[0], "", "a/b", "a.b", "a_b", new string('n', 249), new string('n', 250)),
+                    NumPartitions = PickOne(-1, 1, 1, 3, 0, -5),
+                    ReplicationFactor = PickOne<short>(-1, 1, 1, 0, 2),
                     Configs =
                     [
                         new()
                         {
-                            Name = One("retention.ms", "cleanup.policy", "segment.bytes", "compression.type", "nonsense"),
-                            Value = One("1", "-1", "delete", "gzip", "2000000", "")
+                            Name = PickOne("retention.ms", "cleanup.policy", "segment.bytes", "compression.type", "nonsense"),
+                            Value = PickOne("1", "-1", "delete", "gzip", "2000000", "")
                         }
                     ],
                 },
@@ -320,15 +320,15 @@ public sealed class GeneratedRequests(int seed)
             [
                 new()
                 {
-                    ResourceType = One<sbyte>(2, 2, 2, 9),
-                    ResourceName = Topic(),
+                    ResourceType = PickOne<sbyte>(2, 2, 2, 9),
+                    ResourceName = PickTopic(),
                     Configs =
                     [
                         new()
                         {
-                            Name = One("retention.ms", "cleanup.policy", "max.message.bytes", "min.compaction.lag.ms", "nonsense"),
-                            ConfigOperation = One<sbyte>(0, 0, 1, 2, 3),
-                            Value = One("1", "-1", "compact", "delete", "compact,delete", "", "soon", null),
+                            Name = PickOne("retention.ms", "cleanup.policy", "max.message.bytes", "min.compaction.lag.ms", "nonsense"),
+                            ConfigOperation = PickOne<sbyte>(0, 0, 1, 2, 3),
+                            Value = PickOne("1", "-1", "compact", "delete", "compact,delete", "", "soon", null),
                         },
                     ],
                 },
@@ -341,11 +341,11 @@ public sealed class GeneratedRequests(int seed)
     {
         var request = new MetadataRequest
         {
-            Topics = [new() { Name = One(Topic(), "", "a/b", "__consumer_offsets") }],
+            Topics = [new() { Name = PickOne(PickTopic(), "", "a/b", "__consumer_offsets") }],
             AllowAutoTopicCreation = version < 4
         };
         return _ => request;
     }
 
-    private string Group() => _random.Next(10) == 0 ? "" : One<string>(_groups);
+    private string PickGroup() => _random.Next(10) == 0 ? "" : PickOne<string>(_groups);
 }

@@ -29,14 +29,14 @@ public sealed class LogDirectoryTests
 
         var written = Path.Combine(kafka.Data, $"{Topic}-0");
         var ours = Path.Combine(milena.Data, $"{Topic}-0");
-        var segments = Names(written, "*.log");
+        var segments = ListFileNames(written, "*.log");
         Assert.True(segments.Length > 1, "the test is about more than one segment");
-        Assert.Equal(segments, Names(ours, "*.log"));
+        Assert.Equal(segments, ListFileNames(ours, "*.log"));
         Assert.Equal(Dump(written), Dump(ours));
 
-        var records = Records(written);
+        var records = ReadRecords(written);
         Assert.NotEmpty(records);
-        Assert.Equal(records, Records(ours));
+        Assert.Equal(records, ReadRecords(ours));
     }
 
     private static void Write(int port)
@@ -71,20 +71,20 @@ public sealed class LogDirectoryTests
         }
     }
 
-    private static string[] Names(string folder, string pattern) =>
+    private static string[] ListFileNames(string folder, string pattern) =>
         [.. Directory.GetFiles(folder, pattern).Select(path => Path.GetFileName(path)).Order(StringComparer.Ordinal)];
 
     /// <summary>What Kafka's own tool says of the segments, their indexes, and every record; without the folder's name.</summary>
     private static string Dump(string folder)
     {
-        var files = Names(folder, "*.log").Concat(Names(folder, "*.index")).Concat(Names(folder, "*.timeindex"))
+        var files = ListFileNames(folder, "*.log").Concat(ListFileNames(folder, "*.index")).Concat(ListFileNames(folder, "*.timeindex"))
             .Select(name => Path.Combine(folder, name));
         return KafkaProcess.RunTool(
             "org.apache.kafka.tools.DumpLogSegments", "--deep-iteration", "--print-data-log", "--files", string.Join(',', files))
             .Replace(folder, "", StringComparison.Ordinal);
     }
 
-    private static List<string> Records(string folder)
+    private static List<string> ReadRecords(string folder)
     {
         var failures = new NoFailures();
         var environment = new LogEnvironment(PhysicalDisk.Instance, TimeProvider.System, new Random(1), failures);

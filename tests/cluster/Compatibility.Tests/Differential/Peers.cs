@@ -19,7 +19,7 @@ public class Peers : IDisposable
     /// <summary>
     /// Errors that a broker returns while an earlier change has not yet reached it. Clients retry on them.
     /// </summary>
-    private static readonly ErrorCode[] NotYet =
+    private static readonly ErrorCode[] RetriableErrors =
     [
         ErrorCode.UnknownTopicOrPartition, ErrorCode.LeaderNotAvailable, ErrorCode.NotLeaderOrFollower, ErrorCode.RequestTimedOut,
         ErrorCode.NetworkException, ErrorCode.CoordinatorLoadInProgress,
@@ -84,17 +84,17 @@ public class Peers : IDisposable
 
             bool AreBothReady()
             {
-                if (IsEarly(expected, actual))
+                if (HasUnmatchedRetriableError(expected, actual))
                 {
                     expected = Rendering.Of(kafka.Ask(key, version, toKafka));
                 }
 
-                if (IsEarly(actual, expected))
+                if (HasUnmatchedRetriableError(actual, expected))
                 {
                     actual = Rendering.Of(milena.Ask(key, version, toMilena));
                 }
 
-                return !IsEarly(expected, actual) && !IsEarly(actual, expected);
+                return !HasUnmatchedRetriableError(expected, actual) && !HasUnmatchedRetriableError(actual, expected);
             }
         }
 
@@ -111,8 +111,8 @@ public class Peers : IDisposable
     }
 
     /// <summary>Whether one side alone says that it is not ready.</summary>
-    private static bool IsEarly(List<string> response, List<string> other) =>
-        response.Except(other).Any(line => NotYet.Any(error => line.EndsWith($"ErrorCode = {error}", StringComparison.Ordinal)));
+    private static bool HasUnmatchedRetriableError(List<string> response, List<string> other) =>
+        response.Except(other).Any(line => RetriableErrors.Any(error => line.EndsWith($"ErrorCode = {error}", StringComparison.Ordinal)));
 
     public void Dispose()
     {

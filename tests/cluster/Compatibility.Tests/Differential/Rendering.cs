@@ -35,13 +35,13 @@ public static class Rendering
         }
         else
         {
-            Fields(response, "", lines);
+            RenderFields(response, "", lines);
         }
 
         return lines;
     }
 
-    private static void Fields(object message, string path, List<string> lines)
+    private static void RenderFields(object message, string path, List<string> lines)
     {
         foreach (var property in message.GetType().GetProperties(BindingFlags.Public | BindingFlags.Instance))
         {
@@ -52,11 +52,11 @@ public static class Rendering
                     && !Guid.Empty.Equals(value);
                 if (property.Name == "ErrorMessage")
                 {
-                    value = ErrorMessageOf(message, (string?)value);
+                    value = NormalizeErrorMessage(message, (string?)value);
                 }
 
                 var fieldPath = path.Length == 0 ? property.Name : $"{path}.{property.Name}";
-                Value(isFree ? "*" : value, fieldPath, property.Name, lines);
+                RenderValue(isFree ? "*" : value, fieldPath, property.Name, lines);
             }
         }
     }
@@ -65,7 +65,7 @@ public static class Rendering
     /// Without an error, a message is null or empty; Kafka's "NONE" counts as null. With an error, it is free whether there is a text, but an
     /// empty one is still distinguished.
     /// </summary>
-    private static string? ErrorMessageOf(object message, string? text)
+    private static string? NormalizeErrorMessage(object message, string? text)
     {
         var errorCode = message.GetType().GetProperty("ErrorCode")?.GetValue(message);
         if (errorCode is ErrorCode.None)
@@ -76,7 +76,7 @@ public static class Rendering
         return text ?? "*";
     }
 
-    private static void Value(object? value, string path, string name, List<string> lines)
+    private static void RenderValue(object? value, string path, string name, List<string> lines)
     {
         switch (value)
         {
@@ -93,30 +93,30 @@ public static class Rendering
                 lines.Add($"{path} = {number.ToString(null, CultureInfo.InvariantCulture)}");
                 break;
             case Records records:
-                lines.Add($"{path} = {(records.IsNull ? "null" : Convert.ToHexString(Unstamped(records.Memory.ToArray())))}");
+                lines.Add($"{path} = {(records.IsNull ? "null" : Convert.ToHexString(ClearBrokerAssignedFields(records.Memory.ToArray())))}");
                 break;
             case ReadOnlyMemory<byte> bytes:
                 lines.Add($"{path} = {Convert.ToHexString(bytes.Span)}");
                 break;
             case IEnumerable list:
                 var index = 0;
-                foreach (var item in InOrder(list))
+                foreach (var item in SortByIdentity(list))
                 {
-                    Value(item, $"{path}[{index++}]", name, lines);
+                    RenderValue(item, $"{path}[{index++}]", name, lines);
                 }
 
                 lines.Add($"{path}.Count = {index}");
                 break;
             default:
-                Fields(value, path, lines);
+                RenderFields(value, path, lines);
                 break;
         }
     }
 
     /// <summary>Lists are sets to clients: they are compared in the order of what identifies their items.</summary>
-    private static IEnumerable<object?> InOrder(IEnumerable list) => list.Cast<object?>()
+    private static IEnumerable<object?> SortByIdentity(IEnumerable list) => list.Cast<object?>()
         .OrderBy(RenderIdentity, StringComparer.Ordinal)
-        .ThenBy(WhatItSays, StringComparer.Ordinal);
+        .ThenBy(RenderAsSortKey, StringComparer.Ordinal);
 
     private static string RenderIdentity(object? item)
     {
@@ -131,19 +131,19 @@ public static class Rendering
     }
 
     /// <summary>Where free fields alone tell items apart, such as topics by their ids.</summary>
-    private static string WhatItSays(object? item)
+    private static string RenderAsSortKey(object? item)
     {
         var lines = new List<string>();
         if (item is not (null or string) && !item.GetType().IsPrimitive && item is not Guid)
         {
-            Fields(item, "", lines);
+            RenderFields(item, "", lines);
         }
 
         return string.Join('\n', lines);
     }
 
     /// <summary>The leader epoch in a batch is the broker's, and so is the time in one that is stamped with it.</summary>
-    private static byte[] Unstamped(byte[] records)
+    private static byte[] ClearBrokerAssignedFields(byte[] records)
     {
         var rest = records.AsSpan();
         while (RecordBatchHeader.TryRead(rest, out var header) == ErrorCode.None)

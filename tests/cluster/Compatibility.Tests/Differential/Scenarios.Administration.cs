@@ -36,7 +36,7 @@ public static partial class Scenarios
         NoTime.Select(timeoutMs => (Func<Session, IRequestMessage>)(session =>
         {
             var topic = $"cut-at-once-{version}-{timeoutMs}";
-            Fill(session, topic);
+            FillTopic(session, topic);
             return new DeleteRecordsRequest { TimeoutMs = timeoutMs, Topics = [new() { Name = topic, Partitions = [new() { Offset = 2 }] }] };
         }));
 

@@ -5,10 +5,10 @@ namespace Milena.Compatibility.Tests.Differential;
 /// <summary>Scenarios of the metadata's quorum and of feature levels. What would change them for good is refused or only checked.</summary>
 public static partial class Scenarios
 {
-    private const string Metadatas = "__cluster_metadata";
-    private const sbyte Up = 1;
-    private const sbyte Down = 2;
-    private const sbyte DownWhateverIsLost = 3;
+    private const string MetadataTopic = "__cluster_metadata";
+    private const sbyte Upgrade = 1;
+    private const sbyte SafeDowngrade = 2;
+    private const sbyte UnsafeDowngrade = 3;
 
     private static readonly Guid Unknown = new("11111111-2222-3333-4444-555555555555");
 
@@ -22,12 +22,12 @@ public static partial class Scenarios
                 Partitions = [.. topic.Partitions.Select(index => new DescribeQuorumRequest.PartitionData { PartitionIndex = index })],
             })],
         };
-        yield return _ => Of((Metadatas, [0]));
-        yield return _ => Of((Metadatas, [1]));
-        yield return _ => Of((Metadatas, [0, 1]));
-        yield return _ => Of((Metadatas, []));
+        yield return _ => Of((MetadataTopic, [0]));
+        yield return _ => Of((MetadataTopic, [1]));
+        yield return _ => Of((MetadataTopic, [0, 1]));
+        yield return _ => Of((MetadataTopic, []));
         yield return _ => Of(("other", [0]));
-        yield return _ => Of((Metadatas, [0]), ("other", [0]));
+        yield return _ => Of((MetadataTopic, [0]), ("other", [0]));
         yield return _ => Of();
     }
 
@@ -65,11 +65,11 @@ public static partial class Scenarios
         yield return _ => new RemoveRaftVoterRequest { ClusterId = null, VoterId = 1, VoterDirectoryId = Guid.Empty };
         yield return _ => new RemoveRaftVoterRequest { ClusterId = null, VoterId = -1, VoterDirectoryId = Unknown };
         yield return _ => new RemoveRaftVoterRequest { ClusterId = "another", VoterId = 1, VoterDirectoryId = Unknown };
-        yield return session => new RemoveRaftVoterRequest { ClusterId = null, VoterId = 1, VoterDirectoryId = OnlyVoter(session) };
+        yield return session => new RemoveRaftVoterRequest { ClusterId = null, VoterId = 1, VoterDirectoryId = GetSoleVoterDirectoryId(session) };
     }
 
-    private static Guid OnlyVoter(Session session) => session.Prepare<DescribeQuorumResponse>(
-        ApiKey.DescribeQuorum, 2, new DescribeQuorumRequest { Topics = [new() { TopicName = Metadatas, Partitions = [new()] }] })
+    private static Guid GetSoleVoterDirectoryId(Session session) => session.Prepare<DescribeQuorumResponse>(
+        ApiKey.DescribeQuorum, 2, new DescribeQuorumRequest { Topics = [new() { TopicName = MetadataTopic, Partitions = [new()] }] })
         .Topics[0].Partitions[0].CurrentVoters.Single().ReplicaDirectoryId;
 
     private static IEnumerable<Func<Session, IRequestMessage>> UpdateFeatures(short version)
@@ -81,17 +81,17 @@ public static partial class Scenarios
             {
                 Feature = update.Feature,
                 MaxVersionLevel = update.Level,
-                UpgradeType = version == 0 ? Up : update.Type,
-                AllowDowngrade = version == 0 && update.Type != Up,
+                UpgradeType = version == 0 ? Upgrade : update.Type,
+                AllowDowngrade = version == 0 && update.Type != Upgrade,
             })],
         };
         var cases = new (string Feature, short Level, sbyte Type)[]
         {
-            ("metadata.version", 30, Up), ("metadata.version", 30, Down), ("metadata.version", 29, Up), ("metadata.version", 29, Down),
-            ("metadata.version", 29, DownWhateverIsLost), ("metadata.version", 31, Up), ("metadata.version", 6, Down), ("metadata.version", 0, Down),
-            ("metadata.version", -1, Up), ("metadata.version", 30, 0), ("metadata.version", 30, 4), ("kraft.version", 1, Up),
-            ("kraft.version", 2, Up),
-            ("kraft.version", 0, Down), ("no.such.version", 1, Up), ("no.such.version", 0, Up), ("no.such.version", 0, Down), ("", 1, Up),
+            ("metadata.version", 30, Upgrade), ("metadata.version", 30, SafeDowngrade), ("metadata.version", 29, Upgrade), ("metadata.version", 29, SafeDowngrade),
+            ("metadata.version", 29, UnsafeDowngrade), ("metadata.version", 31, Upgrade), ("metadata.version", 6, SafeDowngrade), ("metadata.version", 0, SafeDowngrade),
+            ("metadata.version", -1, Upgrade), ("metadata.version", 30, 0), ("metadata.version", 30, 4), ("kraft.version", 1, Upgrade),
+            ("kraft.version", 2, Upgrade),
+            ("kraft.version", 0, SafeDowngrade), ("no.such.version", 1, Upgrade), ("no.such.version", 0, Upgrade), ("no.such.version", 0, SafeDowngrade), ("", 1, Upgrade),
         };
         foreach (var entry in cases)
         {
@@ -107,9 +107,9 @@ public static partial class Scenarios
             }
         }
 
-        yield return _ => Update(("metadata.version", 30, Up), ("no.such.version", 1, Up));
-        yield return _ => Update(("metadata.version", 30, Up), ("kraft.version", 1, Up));
-        yield return _ => Update(("metadata.version", 31, Up), ("metadata.version", 30, Up));
+        yield return _ => Update(("metadata.version", 30, Upgrade), ("no.such.version", 1, Upgrade));
+        yield return _ => Update(("metadata.version", 30, Upgrade), ("kraft.version", 1, Upgrade));
+        yield return _ => Update(("metadata.version", 31, Upgrade), ("metadata.version", 30, Upgrade));
         yield return _ => Update();
     }
 

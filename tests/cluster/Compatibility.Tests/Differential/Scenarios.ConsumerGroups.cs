@@ -12,51 +12,51 @@ public static partial class Scenarios
         var topic = $"assigned-{version}";
         yield return session =>
         {
-            Coordinated(session);
+            AwaitGroupCoordinators(session);
             session.Topic(topic, 3);
             foreach (var text in (string[])[group, $"static-{version}", $"regex-{version}"])
             {
-                KnownToCoordinator(session, text, topic);
+                AwaitTopicAtCoordinator(session, text, topic);
             }
 
-            return Joining(group, "one", topic);
+            return CreateJoinHeartbeat(group, "one", topic);
         };
-        yield return session => Beat(group, "one", Epoch(session), [0, 1, 2], session.Topic(topic));
+        yield return session => CreateHeartbeat(group, "one", GetLastMemberEpoch(session), [0, 1, 2], session.Topic(topic));
 
         // Another one comes, and the first gives a partition up.
-        yield return _ => Joining(group, "two", topic);
-        yield return _ => Beat(group, "one", 2);
-        yield return session => Beat(group, "one", 2, [0, 1], session.Topic(topic));
-        yield return _ => Beat(group, "two", 3);
-        yield return session => Beat(group, "one", 3, [0, 1], session.Topic(topic));
-        yield return _ => Beat(group, "two", -1);
-        yield return _ => Beat(group, "one", 3);
-        yield return _ => Beat(group, "two", 3);
-        yield return _ => Beat(group, "one", 9);
-        yield return _ => Beat(group, "one", 0);
-        yield return _ => Beat(group, "one", -7);
-        yield return _ => Beat(group, "one", -2);
-        yield return _ => Beat("", "one", 1);
-        yield return _ => Beat(group, "", 1);
-        yield return _ => Beat("no-such-group", "one", 1);
-        yield return _ => Beat("no-such-group", "one", -1);
-        yield return _ => Joining(group, "three", topic, assignor: "sticky");
-        yield return _ => Joining(group, "three", topic, instance: "");
-        yield return session => Joining(Joined(session, $"both-{version}"), "three", topic);
+        yield return _ => CreateJoinHeartbeat(group, "two", topic);
+        yield return _ => CreateHeartbeat(group, "one", 2);
+        yield return session => CreateHeartbeat(group, "one", 2, [0, 1], session.Topic(topic));
+        yield return _ => CreateHeartbeat(group, "two", 3);
+        yield return session => CreateHeartbeat(group, "one", 3, [0, 1], session.Topic(topic));
+        yield return _ => CreateHeartbeat(group, "two", -1);
+        yield return _ => CreateHeartbeat(group, "one", 3);
+        yield return _ => CreateHeartbeat(group, "two", 3);
+        yield return _ => CreateHeartbeat(group, "one", 9);
+        yield return _ => CreateHeartbeat(group, "one", 0);
+        yield return _ => CreateHeartbeat(group, "one", -7);
+        yield return _ => CreateHeartbeat(group, "one", -2);
+        yield return _ => CreateHeartbeat("", "one", 1);
+        yield return _ => CreateHeartbeat(group, "", 1);
+        yield return _ => CreateHeartbeat("no-such-group", "one", 1);
+        yield return _ => CreateHeartbeat("no-such-group", "one", -1);
+        yield return _ => CreateJoinHeartbeat(group, "three", topic, assignor: "sticky");
+        yield return _ => CreateJoinHeartbeat(group, "three", topic, instance: "");
+        yield return session => CreateJoinHeartbeat(JoinClassicGroup(session, $"both-{version}"), "three", topic);
 
         // Static members.
-        yield return _ => Joining($"static-{version}", "one", topic, instance: "i");
-        yield return _ => Joining($"static-{version}", "two", topic, instance: "i");
-        yield return _ => Beat($"static-{version}", "two", 2, instance: "i");
-        yield return _ => Beat($"static-{version}", "one", -2, instance: "i");
-        yield return _ => Joining($"static-{version}", "two", topic, instance: "i");
-        yield return _ => Beat($"static-{version}", "two", -1, instance: "i");
+        yield return _ => CreateJoinHeartbeat($"static-{version}", "one", topic, instance: "i");
+        yield return _ => CreateJoinHeartbeat($"static-{version}", "two", topic, instance: "i");
+        yield return _ => CreateHeartbeat($"static-{version}", "two", 2, instance: "i");
+        yield return _ => CreateHeartbeat($"static-{version}", "one", -2, instance: "i");
+        yield return _ => CreateJoinHeartbeat($"static-{version}", "two", topic, instance: "i");
+        yield return _ => CreateHeartbeat($"static-{version}", "two", -1, instance: "i");
         if (version >= 1)
         {
             // Kafka looks for an expression's topics after it has responded, so there must be none, and another topic must move the group.
-            yield return _ => Joining($"regex-{version}", "one", topic, pattern: "no-such-.*");
-            yield return _ => Joining($"regex-{version}", "two", null, pattern: "(");
-            yield return _ => Joining($"regex-{version}", "two", null);
+            yield return _ => CreateJoinHeartbeat($"regex-{version}", "one", topic, pattern: "no-such-.*");
+            yield return _ => CreateJoinHeartbeat($"regex-{version}", "two", null, pattern: "(");
+            yield return _ => CreateJoinHeartbeat($"regex-{version}", "two", null);
         }
     }
 
@@ -67,18 +67,18 @@ public static partial class Scenarios
         ConsumerGroupDescribeRequest Of(params string[] groups) => new() { GroupIds = [.. groups], IncludeAuthorizedOperations = true };
         yield return session =>
         {
-            Coordinated(session);
+            AwaitGroupCoordinators(session);
             session.Topic(topic, 2);
-            KnownToCoordinator(session, group, topic);
-            session.Prepare<ConsumerGroupHeartbeatResponse>(ApiKey.ConsumerGroupHeartbeat, 1, Joining(group, "one", topic));
+            AwaitTopicAtCoordinator(session, group, topic);
+            session.Prepare<ConsumerGroupHeartbeatResponse>(ApiKey.ConsumerGroupHeartbeat, 1, CreateJoinHeartbeat(group, "one", topic));
             return Of(group);
         };
         yield return _ => Of("no-such-group");
         yield return _ => Of();
-        yield return session => Of(Joined(session, $"classic-{version}"));
+        yield return session => Of(JoinClassicGroup(session, $"classic-{version}"));
         yield return session =>
         {
-            session.Prepare<ConsumerGroupHeartbeatResponse>(ApiKey.ConsumerGroupHeartbeat, 1, Beat(group, "one", -1));
+            session.Prepare<ConsumerGroupHeartbeatResponse>(ApiKey.ConsumerGroupHeartbeat, 1, CreateHeartbeat(group, "one", -1));
             return Of(group);
         };
     }
@@ -87,13 +87,13 @@ public static partial class Scenarios
     /// Waits until the group's coordinator has heard of the topic: in Kafka, its brokers serve one earlier. The group that asks has the same
     /// coordinator.
     /// </summary>
-    private static void KnownToCoordinator(Session session, string group, string topic)
+    private static void AwaitTopicAtCoordinator(Session session, string group, string topic)
     {
         var asking = Enumerable.Range(0, 10).Select(digit => $"{group}-asking-{digit}")
             .First(name => OffsetsPartitionOf(name) == OffsetsPartitionOf(group));
         Session.Await($"topic {topic} at the coordinator of {group}", () => session.Prepare<ConsumerGroupHeartbeatResponse>(
-            ApiKey.ConsumerGroupHeartbeat, 1, Joining(asking, "asking", topic)).Assignment is { TopicPartitions.Count: > 0 });
-        session.Prepare<ConsumerGroupHeartbeatResponse>(ApiKey.ConsumerGroupHeartbeat, 1, Beat(asking, "asking", -1));
+            ApiKey.ConsumerGroupHeartbeat, 1, CreateJoinHeartbeat(asking, "asking", topic)).Assignment is { TopicPartitions.Count: > 0 });
+        session.Prepare<ConsumerGroupHeartbeatResponse>(ApiKey.ConsumerGroupHeartbeat, 1, CreateHeartbeat(asking, "asking", -1));
         var deleted = session.Prepare<DeleteGroupsResponse>(ApiKey.DeleteGroups, 2, new DeleteGroupsRequest { GroupsNames = [asking] });
         Assert.Equal(ErrorCode.None, deleted.Results[0].ErrorCode);
     }
@@ -101,9 +101,9 @@ public static partial class Scenarios
     /// <summary>Which of the four partitions of offsets has the group, by Java's hash of its name.</summary>
     private static int OffsetsPartitionOf(string group) => Math.Abs(group.Aggregate(0, (hash, unit) => unchecked((31 * hash) + unit)) % 4);
 
-    private static int Epoch(Session session) => ((ConsumerGroupHeartbeatResponse)session.Last!).MemberEpoch;
+    private static int GetLastMemberEpoch(Session session) => ((ConsumerGroupHeartbeatResponse)session.Last!).MemberEpoch;
 
-    private static ConsumerGroupHeartbeatRequest Joining(
+    private static ConsumerGroupHeartbeatRequest CreateJoinHeartbeat(
         string group, string member, string? topic, string? assignor = null, string? instance = null, string? pattern = null) => new()
         {
             GroupId = group,
@@ -116,7 +116,7 @@ public static partial class Scenarios
             TopicPartitions = [],
         };
 
-    private static ConsumerGroupHeartbeatRequest Beat(
+    private static ConsumerGroupHeartbeatRequest CreateHeartbeat(
         string group, string member, int epoch, int[]? owned = null, Guid topic = default, string? instance = null) => new()
         {
             GroupId = group,

@@ -16,7 +16,7 @@ public static partial class Scenarios
         };
         yield return session =>
         {
-            Coordinated(session);
+            AwaitGroupCoordinators(session);
             return Of(0, $"found-{version}");
         };
         yield return _ => Of(0, "");
@@ -41,7 +41,7 @@ public static partial class Scenarios
         };
         yield return session =>
         {
-            Coordinated(session);
+            AwaitGroupCoordinators(session);
             return Of($"join-{version}");
         };
         if (version >= 4)
@@ -64,11 +64,11 @@ public static partial class Scenarios
         SyncGroupRequest Of(string group, string member) => new() { GroupId = group, MemberId = member, GenerationId = 1 };
         yield return session =>
         {
-            Coordinated(session);
+            AwaitGroupCoordinators(session);
             return Of("no-such-group", "nobody");
         };
         yield return _ => Of("", "nobody");
-        yield return session => Of(Joined(session, $"sync-{version}"), "nobody");
+        yield return session => Of(JoinClassicGroup(session, $"sync-{version}"), "nobody");
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> Heartbeat(short version)
@@ -76,11 +76,11 @@ public static partial class Scenarios
         HeartbeatRequest Of(string group, string member) => new() { GroupId = group, MemberId = member, GenerationId = 1 };
         yield return session =>
         {
-            Coordinated(session);
+            AwaitGroupCoordinators(session);
             return Of("no-such-group", "nobody");
         };
         yield return _ => Of("", "nobody");
-        yield return session => Of(Joined(session, $"beat-{version}"), "nobody");
+        yield return session => Of(JoinClassicGroup(session, $"beat-{version}"), "nobody");
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> LeaveGroup(short version)
@@ -90,11 +90,11 @@ public static partial class Scenarios
             : new() { GroupId = group, MemberId = member };
         yield return session =>
         {
-            Coordinated(session);
+            AwaitGroupCoordinators(session);
             return Of("no-such-group", "nobody");
         };
         yield return _ => Of("", "nobody");
-        yield return session => Of(Joined(session, $"leave-{version}"), "nobody");
+        yield return session => Of(JoinClassicGroup(session, $"leave-{version}"), "nobody");
     }
 
     /// <summary>Offset requests identify a topic by its id from version 10 on, and by its name before.</summary>
@@ -137,7 +137,7 @@ public static partial class Scenarios
 
         yield return session =>
         {
-            Coordinated(session);
+            AwaitGroupCoordinators(session);
             session.Topic(topic);
             return Of(session, $"commit-{version}", 5);
         };
@@ -174,8 +174,8 @@ public static partial class Scenarios
 
         yield return session =>
         {
-            Coordinated(session);
-            Committed(session, group, topic);
+            AwaitGroupCoordinators(session);
+            CommitOffset(session, group, topic);
             return Of(session, group, all: false);
         };
         if (version >= 2)
@@ -200,8 +200,8 @@ public static partial class Scenarios
         };
         yield return session =>
         {
-            Coordinated(session);
-            Committed(session, group, topic);
+            AwaitGroupCoordinators(session);
+            CommitOffset(session, group, topic);
             return Of(group, topic, 0);
         };
         yield return _ => Of(group, topic, 9);
@@ -214,8 +214,8 @@ public static partial class Scenarios
         DescribeGroupsRequest Of(params string[] groups) => new() { Groups = [.. groups], IncludeAuthorizedOperations = version >= 3 };
         yield return session =>
         {
-            Coordinated(session);
-            Committed(session, $"described-{version}", $"described-{version}");
+            AwaitGroupCoordinators(session);
+            CommitOffset(session, $"described-{version}", $"described-{version}");
             return Of($"described-{version}");
         };
         yield return _ => Of("no-such-group");
@@ -228,16 +228,16 @@ public static partial class Scenarios
         DeleteGroupsRequest Of(params string[] groups) => new() { GroupsNames = [.. groups] };
         yield return session =>
         {
-            Coordinated(session);
-            Committed(session, $"gone-{version}", $"gone-{version}");
+            AwaitGroupCoordinators(session);
+            CommitOffset(session, $"gone-{version}", $"gone-{version}");
             return Of($"gone-{version}", "no-such-group");
         };
         yield return _ => Of($"gone-{version}");
-        yield return session => Of(Joined(session, $"busy-{version}"));
+        yield return session => Of(JoinClassicGroup(session, $"busy-{version}"));
         yield return _ => Of("");
     }
 
-    internal static void Coordinated(Session session)
+    internal static void AwaitGroupCoordinators(Session session)
     {
         // The offsets topic is made on the way, and its coordinators load a moment later, each at its own time. These groups lie in its four
         // partitions.
@@ -255,7 +255,7 @@ public static partial class Scenarios
         }
     }
 
-    internal static void Committed(Session session, string group, string topic)
+    internal static void CommitOffset(Session session, string group, string topic)
     {
         session.Topic(topic, 2);
         var committed = session.Prepare<OffsetCommitResponse>(ApiKey.OffsetCommit, 8, new OffsetCommitRequest
@@ -267,7 +267,7 @@ public static partial class Scenarios
     }
 
     /// <summary>A group with one member, which has its assignment.</summary>
-    private static string Joined(Session session, string group)
+    private static string JoinClassicGroup(Session session, string group)
     {
         var join = new JoinGroupRequest
         {

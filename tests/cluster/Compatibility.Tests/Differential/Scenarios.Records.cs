@@ -91,7 +91,7 @@ public static partial class Scenarios
 
         yield return session =>
         {
-            Fill(session, topic);
+            FillTopic(session, topic);
             return From(session, 0);
         };
         yield return session => From(session, 3);
@@ -127,7 +127,7 @@ public static partial class Scenarios
 
         yield return session =>
         {
-            Fill(session, topic);
+            FillTopic(session, topic);
             return At(-1);
         };
         for (var timestamp = -7L; timestamp <= 0; timestamp++)
@@ -161,7 +161,7 @@ public static partial class Scenarios
         };
         yield return session =>
         {
-            Fill(session, topic);
+            FillTopic(session, topic);
             return Of(0);
         };
         yield return _ => Of(-1);
@@ -180,7 +180,7 @@ public static partial class Scenarios
         };
         yield return session =>
         {
-            Fill(session, topic);
+            FillTopic(session, topic);
             return Below(2);
         };
         yield return _ => Below(1);

@@ -14,7 +14,7 @@ public static partial class Scenarios
             new() { GroupId = group, MemberId = member, MemberEpoch = epoch, SubscribedTopicNames = topics };
         yield return session =>
         {
-            Coordinated(session);
+            AwaitGroupCoordinators(session);
             return Of("", 0, topics: ["none"]);
         };
         yield return _ => Of("share", 0, member: "", topics: ["none"]);
@@ -33,7 +33,7 @@ public static partial class Scenarios
     {
         yield return session =>
         {
-            Coordinated(session);
+            AwaitGroupCoordinators(session);
             return new ShareGroupDescribeRequest { GroupIds = ["no-such-group"] };
         };
         yield return _ => new ShareGroupDescribeRequest();
@@ -101,7 +101,7 @@ public static partial class Scenarios
     {
         yield return session =>
         {
-            Coordinated(session);
+            AwaitGroupCoordinators(session);
             return new DescribeShareGroupOffsetsRequest { Groups = [new() { GroupId = "no-such-group", Topics = null }] };
         };
         yield return _ => new DescribeShareGroupOffsetsRequest();
@@ -111,7 +111,7 @@ public static partial class Scenarios
     {
         yield return session =>
         {
-            Coordinated(session);
+            AwaitGroupCoordinators(session);
             return new AlterShareGroupOffsetsRequest { GroupId = "no-such-group", Topics = [new() { TopicName = "x", Partitions = [new()] }] };
         };
     }
@@ -120,7 +120,7 @@ public static partial class Scenarios
     {
         yield return session =>
         {
-            Coordinated(session);
+            AwaitGroupCoordinators(session);
             return new DeleteShareGroupOffsetsRequest { GroupId = "no-such-group", Topics = [new() { TopicName = "x" }] };
         };
     }

@@ -12,28 +12,28 @@ public static partial class Scenarios
         static Subtopology CreateSubtopology() => new() { SubtopologyId = "0", SourceTopics = [group] };
         static StreamsGroupHeartbeatRequest CreateModifiedJoin(Action<StreamsGroupHeartbeatRequest> change)
         {
-            var request = JoiningWith(group, "three", CreateSubtopology());
+            var request = CreateStreamsJoin(group, "three", CreateSubtopology());
             change(request);
             return request;
         }
 
         yield return session =>
         {
-            Coordinated(session);
+            AwaitGroupCoordinators(session);
             session.Topic(group);
-            KnownToCoordinator(session, group, group);
-            return JoiningWith(group, "one", CreateSubtopology());
+            AwaitTopicAtCoordinator(session, group, group);
+            return CreateStreamsJoin(group, "one", CreateSubtopology());
         };
-        yield return _ => JoiningWith(group, "two", CreateSubtopology());
-        yield return _ => ThreadBeat(group, "one", 2);
-        yield return _ => ThreadBeat(group, "one", -1);
-        yield return _ => ThreadBeat(group, "two", 3);
-        yield return _ => ThreadBeat(group, "two", 9);
-        yield return _ => ThreadBeat(group, "one", 3);
-        yield return _ => ThreadBeat(group, "", 1);
-        yield return _ => ThreadBeat(group, "two", -2);
-        yield return _ => ThreadBeat(group, "two", -7);
-        yield return _ => ThreadBeat("no-such-group", "one", 1);
+        yield return _ => CreateStreamsJoin(group, "two", CreateSubtopology());
+        yield return _ => CreateStreamsHeartbeat(group, "one", 2);
+        yield return _ => CreateStreamsHeartbeat(group, "one", -1);
+        yield return _ => CreateStreamsHeartbeat(group, "two", 3);
+        yield return _ => CreateStreamsHeartbeat(group, "two", 9);
+        yield return _ => CreateStreamsHeartbeat(group, "one", 3);
+        yield return _ => CreateStreamsHeartbeat(group, "", 1);
+        yield return _ => CreateStreamsHeartbeat(group, "two", -2);
+        yield return _ => CreateStreamsHeartbeat(group, "two", -7);
+        yield return _ => CreateStreamsHeartbeat("no-such-group", "one", 1);
         yield return _ => CreateModifiedJoin(request => request.Topology = null);
         yield return _ => CreateModifiedJoin(request => request.ActiveTasks = null);
         yield return _ => CreateModifiedJoin(request => request.RebalanceTimeoutMs = -1);
@@ -43,8 +43,8 @@ public static partial class Scenarios
         yield return _ => CreateModifiedJoin(request => request.Topology!.Subtopologies[0].SourceTopics = ["__consumer_offsets"]);
         yield return _ => CreateModifiedJoin(request => request.Topology!.Subtopologies[0].SourceTopics = ["another"]);
         yield return _ => CreateModifiedJoin(request => request.ShutdownApplication = true);
-        yield return _ => JoiningWith("streams-without-source", "one", new() { SubtopologyId = "0", SourceTopics = ["no-such-topic"] });
-        yield return session => JoiningWith(Joined(session, "streams-classic"), "one", CreateSubtopology());
+        yield return _ => CreateStreamsJoin("streams-without-source", "one", new() { SubtopologyId = "0", SourceTopics = ["no-such-topic"] });
+        yield return session => CreateStreamsJoin(JoinClassicGroup(session, "streams-classic"), "one", CreateSubtopology());
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> StreamsGroupDescribe(short version)
@@ -53,24 +53,24 @@ public static partial class Scenarios
         static StreamsGroupDescribeRequest Of(params string[] groups) => new() { GroupIds = [.. groups], IncludeAuthorizedOperations = true };
         yield return session =>
         {
-            Coordinated(session);
+            AwaitGroupCoordinators(session);
             session.Topic($"{group}-log", 2);
             session.Topic(group, 2);
-            KnownToCoordinator(session, group, group);
+            AwaitTopicAtCoordinator(session, group, group);
             var part = new Subtopology { SubtopologyId = "0", SourceTopics = [group], StateChangelogTopics = [new() { Name = $"{group}-log" }] };
-            session.Prepare<StreamsGroupHeartbeatResponse>(ApiKey.StreamsGroupHeartbeat, 0, JoiningWith(group, "one", part));
+            session.Prepare<StreamsGroupHeartbeatResponse>(ApiKey.StreamsGroupHeartbeat, 0, CreateStreamsJoin(group, "one", part));
             return Of(group);
         };
         yield return _ => Of("no-such-group");
-        yield return session => Of(Joined(session, "streams-told-classic"));
+        yield return session => Of(JoinClassicGroup(session, "streams-told-classic"));
         yield return session =>
         {
-            session.Prepare<StreamsGroupHeartbeatResponse>(ApiKey.StreamsGroupHeartbeat, 0, ThreadBeat(group, "one", -1));
+            session.Prepare<StreamsGroupHeartbeatResponse>(ApiKey.StreamsGroupHeartbeat, 0, CreateStreamsHeartbeat(group, "one", -1));
             return Of(group);
         };
     }
 
-    private static StreamsGroupHeartbeatRequest JoiningWith(string group, string member, Subtopology subtopology) => new()
+    private static StreamsGroupHeartbeatRequest CreateStreamsJoin(string group, string member, Subtopology subtopology) => new()
     {
         GroupId = group,
         MemberId = member,
@@ -82,6 +82,6 @@ public static partial class Scenarios
         WarmupTasks = [],
     };
 
-    private static StreamsGroupHeartbeatRequest ThreadBeat(string group, string member, int epoch) =>
+    private static StreamsGroupHeartbeatRequest CreateStreamsHeartbeat(string group, string member, int epoch) =>
         new() { GroupId = group, MemberId = member, MemberEpoch = epoch };
 }

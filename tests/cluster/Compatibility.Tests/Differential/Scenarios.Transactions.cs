@@ -13,7 +13,7 @@ public static partial class Scenarios
         InitProducerIdRequest Of(string id, int timeoutMs = 60_000) => new() { TransactionalId = id, TransactionTimeoutMs = timeoutMs };
         yield return session =>
         {
-            Initiated(session, $"init-{version}");
+            InitTransactionalProducer(session, $"init-{version}");
             return Of($"init-{version}");
         };
         yield return _ => Of($"init-new-{version}");
@@ -26,7 +26,7 @@ public static partial class Scenarios
             {
                 yield return session =>
                 {
-                    var producer = Initiated(session, $"init-again-{version}");
+                    var producer = InitTransactionalProducer(session, $"init-again-{version}");
                     var request = Of($"init-again-{version}");
                     request.ProducerId = producer.ProducerId + idStep;
                     request.ProducerEpoch = (short)(producer.ProducerEpoch + epochStep);
@@ -67,7 +67,7 @@ public static partial class Scenarios
         yield return session =>
         {
             session.Topic(topic);
-            var producer = Initiated(session, $"add-{version}");
+            var producer = InitTransactionalProducer(session, $"add-{version}");
             return Of($"add-{version}", producer.ProducerId, producer.ProducerEpoch, topics: topic);
         };
         yield return _ => Of($"add-unknown-{version}", 5, 0, topics: topic);
@@ -75,7 +75,7 @@ public static partial class Scenarios
         {
             yield return session =>
             {
-                var producer = Initiated(session, $"add-wrong-{version}");
+                var producer = InitTransactionalProducer(session, $"add-wrong-{version}");
                 return Of($"add-wrong-{version}", producer.ProducerId + idStep, producer.ProducerEpoch + epochStep, topics: topic);
             };
         }
@@ -84,7 +84,7 @@ public static partial class Scenarios
         {
             yield return session =>
             {
-                var producer = Initiated(session, $"add-verify-{version}");
+                var producer = InitTransactionalProducer(session, $"add-verify-{version}");
                 return Of($"add-verify-{version}", producer.ProducerId, producer.ProducerEpoch, verify: true, topics: topic);
             };
         }
@@ -92,7 +92,7 @@ public static partial class Scenarios
         {
             yield return session =>
             {
-                var producer = Initiated(session, $"add-{version}");
+                var producer = InitTransactionalProducer(session, $"add-{version}");
                 return Of($"add-{version}", producer.ProducerId, producer.ProducerEpoch, topics: [topic, "no-such-topic"]);
             };
         }
@@ -104,14 +104,14 @@ public static partial class Scenarios
             new() { TransactionalId = id, ProducerId = producerId, ProducerEpoch = (short)epoch, GroupId = "any" };
         yield return session =>
         {
-            Coordinated(session);
-            var producer = Initiated(session, $"offsets-{version}");
+            AwaitGroupCoordinators(session);
+            var producer = InitTransactionalProducer(session, $"offsets-{version}");
             return Of($"offsets-{version}", producer.ProducerId, producer.ProducerEpoch);
         };
         yield return _ => Of($"offsets-unknown-{version}", 5, 0);
         yield return session =>
         {
-            var producer = Initiated(session, $"offsets-{version}");
+            var producer = InitTransactionalProducer(session, $"offsets-{version}");
             return Of($"offsets-{version}", producer.ProducerId, producer.ProducerEpoch - 1);
         };
     }
@@ -125,17 +125,17 @@ public static partial class Scenarios
         {
             yield return session =>
             {
-                var producer = Initiated(session, $"end-{version}");
+                var producer = InitTransactionalProducer(session, $"end-{version}");
                 return Of($"end-{version}", producer.ProducerId, producer.ProducerEpoch, commit);
             };
             yield return session =>
             {
-                var producer = Open(session, $"end-open-{version}");
+                var producer = BeginTransaction(session, $"end-open-{version}");
                 return Of($"end-open-{version}", producer.ProducerId, producer.ProducerEpoch, commit);
             };
             yield return session =>
             {
-                var producer = Initiated(session, $"end-fenced-{version}");
+                var producer = InitTransactionalProducer(session, $"end-fenced-{version}");
                 return Of($"end-fenced-{version}", producer.ProducerId, producer.ProducerEpoch - 1, commit);
             };
         }
@@ -153,9 +153,9 @@ public static partial class Scenarios
         };
         yield return session =>
         {
-            Coordinated(session);
+            AwaitGroupCoordinators(session);
             session.Topic($"positions-{version}");
-            var producer = Initiated(session, $"positions-{version}");
+            var producer = InitTransactionalProducer(session, $"positions-{version}");
             session.Prepare<AddOffsetsToTxnResponse>(ApiKey.AddOffsetsToTxn, 3, new AddOffsetsToTxnRequest
             {
                 TransactionalId = $"positions-{version}",
@@ -167,7 +167,7 @@ public static partial class Scenarios
         };
         yield return session =>
         {
-            var producer = Initiated(session, $"positions-not-added-{version}");
+            var producer = InitTransactionalProducer(session, $"positions-not-added-{version}");
             return Of($"positions-not-added-{version}", producer.ProducerId, producer.ProducerEpoch, $"positions-{version}");
         };
         yield return _ => Of($"positions-{version}", 5, 0, "no-such-topic");
@@ -177,7 +177,7 @@ public static partial class Scenarios
     {
         yield return session =>
         {
-            Initiated(session, "described");
+            InitTransactionalProducer(session, "described");
             return new DescribeTransactionsRequest { TransactionalIds = ["described", "no-such-id"] };
         };
     }
@@ -195,7 +195,7 @@ public static partial class Scenarios
     }
 
     /// <summary>A producer that has just taken over the transactional id.</summary>
-    private static InitProducerIdResponse Initiated(Session session, string id)
+    private static InitProducerIdResponse InitTransactionalProducer(Session session, string id)
     {
         InitProducerIdResponse? producer = null;
         Session.Await($"a producer id for {id}", () =>
@@ -209,11 +209,11 @@ public static partial class Scenarios
         return producer!;
     }
 
-    /// <summary>As <see cref="Initiated"/>, with a partition in its transaction.</summary>
-    private static InitProducerIdResponse Open(Session session, string id)
+    /// <summary>As <see cref="InitTransactionalProducer"/>, with a partition in its transaction.</summary>
+    private static InitProducerIdResponse BeginTransaction(Session session, string id)
     {
         session.Topic(id);
-        var producer = Initiated(session, id);
+        var producer = InitTransactionalProducer(session, id);
         session.Prepare<AddPartitionsToTxnResponse>(ApiKey.AddPartitionsToTxn, 3, new AddPartitionsToTxnRequest
         {
             V3AndBelowTransactionalId = id,

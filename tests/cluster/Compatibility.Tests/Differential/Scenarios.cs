@@ -100,7 +100,7 @@ public static partial class Scenarios
     {
         yield return session =>
         {
-            Fill(session, $"sized-{version}");
+            FillTopic(session, $"sized-{version}");
             return new DescribeLogDirsRequest { Topics = [new() { Topic = $"sized-{version}", Partitions = [0, 4] }] };
         };
         yield return _ => new DescribeLogDirsRequest { Topics = [] };
@@ -116,7 +116,7 @@ public static partial class Scenarios
             };
         yield return session =>
         {
-            Fill(session, $"stays-{version}");
+            FillTopic(session, $"stays-{version}");
             return new AlterReplicaLogDirsRequest { Dirs = [To("/nowhere", $"stays-{version}"), To("/nowhere/else", $"unknown-{version}")] };
         };
         yield return _ => new AlterReplicaLogDirsRequest { Dirs = [To("", $"stays-{version}")] };
@@ -126,7 +126,7 @@ public static partial class Scenarios
     }
 
     /// <summary>Two batches of three records, a millisecond apart.</summary>
-    private static void Fill(Session session, string topic)
+    private static void FillTopic(Session session, string topic)
     {
         var id = session.Topic(topic);
         for (var first = 0; first < 6; first += 3)

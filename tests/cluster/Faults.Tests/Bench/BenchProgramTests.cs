@@ -29,20 +29,20 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
     public void The_table_has_a_line_for_each_run_with_what_its_columns_promise()
     {
         var (_, exitCode, output, error) = Run(
-            AtNode("all", "--records", "200", "--warm-up", "0", "--rate", "1000", "--sizes", "100,1000", "--partitions", "2"));
+            BuildArguments("all", "--records", "200", "--warm-up", "0", "--rate", "1000", "--sizes", "100,1000", "--partitions", "2"));
         Assert.True(exitCode == 0, error);
         var lines = output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        Assert.Equal("run bytes parts codec rate/s records records/s MB/s p50 p95 p99 p99.9 max late p99", string.Join(' ', Words(lines[1])));
-        var rows = lines[HeaderLines..].Select(Words).ToList();
+        Assert.Equal("run bytes parts codec rate/s records records/s MB/s p50 p95 p99 p99.9 max late p99", string.Join(' ', SplitWords(lines[1])));
+        var rows = lines[HeaderLines..].Select(SplitWords).ToList();
         string[] runs = ["produce", "consume", "produce", "latency"];
         Assert.Equal([.. runs, .. runs], rows.Select(row => row[0]));
         Assert.Equal(["100", "100", "100", "100", "1000", "1000", "1000", "1000"], rows.Select(row => row[1]));
         Assert.All(rows, row => Assert.Equal(["2", "none"], row[2..4]));
         Assert.Equal(["max", "max", "1000", "1000"], rows.Take(4).Select(row => row[4]));
-        Assert.All(rows, row => Assert.True(Number(row[6]) > 0 && Number(row[7]) >= 0, string.Join(' ', row)));
+        Assert.All(rows, row => Assert.True(ParseNumber(row[6]) > 0 && ParseNumber(row[7]) >= 0, string.Join(' ', row)));
         foreach (var row in rows.Where(row => row[0] != "consume"))
         {
-            var percentiles = row[8..13].Select(Number).ToList();
+            var percentiles = row[8..13].Select(ParseNumber).ToList();
             Assert.True(percentiles[0] > 0, string.Join(' ', row));
             Assert.Equal(percentiles.Order(), percentiles);
         }
@@ -123,7 +123,7 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
     public async Task Stopped_in_the_middle_it_deletes_its_topic_first()
     {
         AwaitNoTopics();
-        using var process = new RunningProgram(["dotnet", Program, .. AtNode("produce", "--rate", "100", "--seconds", "600")]);
+        using var process = new RunningProgram(["dotnet", Program, .. BuildArguments("produce", "--rate", "100", "--seconds", "600")]);
         // The topic's folder says that the run is under way.
         await Wait.UntilAsync(() => process.HasExited || TopicFolders().Count > 0);
         Assert.False(process.HasExited, "bench has ended without a topic.");
@@ -136,7 +136,7 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
     [Fact]
     public void A_record_that_the_broker_refuses_ends_the_run_with_its_reason()
     {
-        var (_, exitCode, output, error) = Run(AtNode("produce", "--records", "10", "--warm-up", "0", "--sizes", "2000000"));
+        var (_, exitCode, output, error) = Run(BuildArguments("produce", "--records", "10", "--warm-up", "0", "--sizes", "2000000"));
         Assert.Equal(BenchException.Failed, exitCode);
         Assert.Contains("Message size too large", AssertOneLine(error), StringComparison.Ordinal);
         Assert.Equal(HeaderLines, output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
@@ -186,19 +186,19 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
         Assert.Equal(values.Select(value => value.Value.GetDouble()).Order(), values.Select(value => value.Value.GetDouble()));
     }
 
-    private static string[] Words(string line) => line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+    private static string[] SplitWords(string line) => line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
 
-    private static double Number(string text) => double.Parse(text, CultureInfo.InvariantCulture);
+    private static double ParseNumber(string text) => double.Parse(text, CultureInfo.InvariantCulture);
 
     private static ProgramResult Run(params string[] arguments) => ExternalProgram.Run("dotnet", [Program, .. arguments]);
 
     /// <summary>The program's own timeout is so short that a pause of the machine would end a run.</summary>
-    private string[] AtNode(string command, params string[] arguments) =>
+    private string[] BuildArguments(string command, params string[] arguments) =>
         [command, "--bootstrap", _node.Address, "--timeout", $"{(int)Wait.Timeout.TotalSeconds}", .. arguments];
 
     private JsonDocument RunJson(string command, params string[] arguments)
     {
-        var (_, exitCode, output, error) = Run(AtNode(command, ["--json", .. arguments]));
+        var (_, exitCode, output, error) = Run(BuildArguments(command, ["--json", .. arguments]));
         Assert.True(exitCode == 0, error);
         Assert.Empty(error);
         return JsonDocument.Parse(output);

@@ -34,7 +34,7 @@ public sealed class IdleNodeTests
         Skip.IfNot(OperatingSystem.IsLinux(), "what a process sends is read with Linux's ss");
         var runs = Measure();
         // A machine that has stood still while it was measured shows nothing.
-        for (var again = 0; again < 2 && runs.Exists(run => SilentParts(run).Count > 0 || !HasFollowers(run)); again++)
+        for (var again = 0; again < 2 && runs.Exists(run => FindZeroMetrics(run).Count > 0 || !HasExpectedFetchTraffic(run)); again++)
         {
             runs = Measure();
         }
@@ -44,11 +44,11 @@ public sealed class IdleNodeTests
         Assert.Equal(
             [.. three, .. three, .. four, .. four],
             runs.Select(run => $"{run.GetProperty("who").GetString()} {run.GetProperty("count").GetInt32()}"));
-        Assert.All(runs, run => Assert.Empty(SilentParts(run)));
-        Assert.All(runs, run => Assert.True(HasFollowers(run), $"{run}"));
+        Assert.All(runs, run => Assert.Empty(FindZeroMetrics(run)));
+        Assert.All(runs, run => Assert.True(HasExpectedFetchTraffic(run), $"{run}"));
     }
 
-    private static List<string> SilentParts(JsonElement run) =>
+    private static List<string> FindZeroMetrics(JsonElement run) =>
         [
             .. new[]
             {
@@ -57,7 +57,7 @@ public sealed class IdleNodeTests
         ];
 
     /// <summary>Followers fetch if and only if the cluster has partitions.</summary>
-    private static bool HasFollowers(JsonElement run)
+    private static bool HasExpectedFetchTraffic(JsonElement run)
     {
         var hasPartitions = run.GetProperty("partitions").GetInt32() > 0;
         var hasFetchTraffic = run.GetProperty("kafkaBytesPerSecond").GetDouble() > 0;

@@ -12,10 +12,10 @@ public sealed class ThreadSchedulingTests
     private const string RoundRobin = "2";
 
     [SkippableFact]
-    public void No_thread_of_a_node_in_a_cluster_interrupts_others() => Assert.Equal([Batch], PoliciesOf([], InCluster()));
+    public void No_thread_of_a_node_in_a_cluster_interrupts_others() => Assert.Equal([Batch], StartNodeAndReadPolicies([], CreateClusterArguments()));
 
     [SkippableFact]
-    public void A_sole_node_does_not_wait_behind_its_clients() => Assert.Equal([Usual], PoliciesOf([], []));
+    public void A_sole_node_does_not_wait_behind_its_clients() => Assert.Equal([Usual], StartNodeAndReadPolicies([], []));
 
     /// <remarks>A policy for idle times would do as well, but the other tests may leave none.</remarks>
     [SkippableFact]
@@ -23,16 +23,16 @@ public sealed class ThreadSchedulingTests
     {
         Skip.IfNot(TestProfile.IsNightly, "a node with a real-time policy starves the tests beside it; PROFILE=nightly has it");
         Skip.IfNot(OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess, "only root may give a program this policy");
-        Assert.Equal([RoundRobin], PoliciesOf(["chrt", "--rr", "1"], InCluster()));
+        Assert.Equal([RoundRobin], StartNodeAndReadPolicies(["chrt", "--rr", "1"], CreateClusterArguments()));
     }
 
-    private static string[] InCluster()
+    private static string[] CreateClusterArguments()
     {
         var address = $"127.0.0.1:{FreePorts.InARow(2)}";
         return ["--cluster-listen", address, "--join", address];
     }
 
-    private static IEnumerable<string> PoliciesOf(IReadOnlyList<string> launcher, string[] arguments)
+    private static IEnumerable<string> StartNodeAndReadPolicies(IReadOnlyList<string> launcher, string[] arguments)
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "the policies are Linux's");
         using var node = new NodeProcess { Launcher = launcher }.Start(arguments);

@@ -51,7 +51,7 @@ public sealed class Checker
 
         foreach (var (reader, at, error) in history.Errors)
         {
-            checker.Add(ViolationKind.ThrownBack, at, $"{reader}: {error}");
+            checker.AddViolation(ViolationKind.ThrownBack, at, $"{reader}: {error}");
         }
 
         return checker._violations;
@@ -73,7 +73,7 @@ public sealed class Checker
                 var lacking = _replicas.Select(replica => (replica.Node, Log: logs.Find(log => log.Records == replica.Records)!))
                     .Where(replica => !replica.Log.Holds(placed));
                 var contents = lacking.Select(replica => $"node {replica.Node} holds {replica.Log.At(placed.Offset)} there");
-                Add(ViolationKind.Lost, placed.At, $"{placed.Value} was {how} at offset {placed.Offset}; {string.Join(", ", contents)}");
+                AddViolation(ViolationKind.Lost, placed.At, $"{placed.Value} was {how} at offset {placed.Offset}; {string.Join(", ", contents)}");
             }
         }
     }
@@ -88,7 +88,7 @@ public sealed class Checker
             var isReused = !values.TryAdd(offset, value) && values[offset] != value;
             if (isReused && reported.Add(offset))
             {
-                Add(ViolationKind.OffsetReused, _firstSeen.GetValueOrDefault(value, at), $"offset {offset} showed {values[offset]} and {value}");
+                AddViolation(ViolationKind.OffsetReused, _firstSeen.GetValueOrDefault(value, at), $"offset {offset} showed {values[offset]} and {value}");
             }
         }
     }
@@ -105,7 +105,7 @@ public sealed class Checker
             {
                 if (record.Offset > first && record.Offset < last && !seen.Contains(record.Offset))
                 {
-                    Add(
+                    AddViolation(
                         ViolationKind.Missed,
                         _firstSeen.GetValueOrDefault(record.Value, TimeSpan.MaxValue),
                         $"{reader} never saw {record.Value} at offset {record.Offset}");
@@ -124,7 +124,7 @@ public sealed class Checker
         {
             foreach (var placed in replica.Records.Where(IsOfEarlierTopic))
             {
-                Add(ViolationKind.Returned, placed.At, $"{placed.Value} of an earlier topic lies at offset {placed.Offset} on node {replica.Node}");
+                AddViolation(ViolationKind.Returned, placed.At, $"{placed.Value} of an earlier topic lies at offset {placed.Offset} on node {replica.Node}");
             }
         }
 
@@ -132,7 +132,7 @@ public sealed class Checker
         {
             foreach (var placed in reads.Where(placed => IsDeleted(placed) || IsOfEarlierTopic(placed)))
             {
-                Add(ViolationKind.Returned, placed.At, $"{placed.Value} at offset {placed.Offset} was deleted, and then read by {reader}");
+                AddViolation(ViolationKind.Returned, placed.At, $"{placed.Value} at offset {placed.Offset} was deleted, and then read by {reader}");
             }
         }
     }
@@ -155,11 +155,11 @@ public sealed class Checker
             var seen = _firstSeen.GetValueOrDefault(value, at);
             if (!offsets.TryAdd(value, offset))
             {
-                Add(ViolationKind.Duplicated, seen, $"{value} lies at offsets {offsets[value]} and {offset} {where}");
+                AddViolation(ViolationKind.Duplicated, seen, $"{value} lies at offsets {offsets[value]} and {offset} {where}");
             }
             else if (last.TryGetValue(value.Writer, out var number) && value.Number < number)
             {
-                Add(ViolationKind.Reordered, seen, $"{value} at offset {offset} comes after {new Value(value.Writer, number)} {where}");
+                AddViolation(ViolationKind.Reordered, seen, $"{value} at offset {offset} comes after {new Value(value.Writer, number)} {where}");
             }
 
             last[value.Writer] = value.Number;
@@ -176,14 +176,14 @@ public sealed class Checker
 
         foreach (var replica in _replicas.Skip(1).Where(replica => replica.Digest != _replicas[0].Digest))
         {
-            Add(
+            AddViolation(
                 ViolationKind.ReplicasDiffer,
                 TimeSpan.MaxValue,
                 $"nodes {_replicas[0].Node} and {replica.Node}: {_replicas[0].Records.Count} and {replica.Records.Count} records, digests {_replicas[0].Digest} and {replica.Digest}");
         }
     }
 
-    private void Add(ViolationKind kind, TimeSpan at, string text) => _violations.Add(new(kind, _history.Partition, at, text));
+    private void AddViolation(ViolationKind kind, TimeSpan at, string text) => _violations.Add(new(kind, _history.Partition, at, text));
 
     /// <summary>What a log holds, by offset and by value.</summary>
     private sealed class Content(IReadOnlyList<Placed> records)

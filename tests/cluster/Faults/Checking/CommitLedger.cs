@@ -33,7 +33,7 @@ public sealed class CommitLedger(string group)
     {
         lock (_lock)
         {
-            var unsettled = RegisterOf(partition).Unsettled;
+            var unsettled = GetOrCreateRegister(partition).Unsettled;
             unsettled[offset] = unsettled.GetValueOrDefault(offset) + 1;
         }
     }
@@ -45,7 +45,7 @@ public sealed class CommitLedger(string group)
     {
         lock (_lock)
         {
-            var register = RegisterOf(partition);
+            var register = GetOrCreateRegister(partition);
             register.Settle(offset);
             register.Known.Add(new(offset, sent, at));
             _acknowledgedAt.Add(at);
@@ -60,18 +60,18 @@ public sealed class CommitLedger(string group)
     {
         lock (_lock)
         {
-            var register = RegisterOf(partition);
+            var register = GetOrCreateRegister(partition);
             var seen = offset ?? Nothing;
             if (!register.MayShow(seen, asked))
             {
-                _violations.Add(new(ViolationKind.CommitLost, partition, at, $"{group} committed {Text(register.Last)}, and gets {Text(seen)}"));
+                _violations.Add(new(ViolationKind.CommitLost, partition, at, $"{group} committed {FormatOffset(register.Last)}, and gets {FormatOffset(seen)}"));
             }
 
             register.Known.Add(new(seen, asked, at));
         }
     }
 
-    private Register RegisterOf(int partition)
+    private Register GetOrCreateRegister(int partition)
     {
         if (!_registers.TryGetValue(partition, out var register))
         {
@@ -82,7 +82,7 @@ public sealed class CommitLedger(string group)
         return register;
     }
 
-    private static string Text(long offset) => offset == Nothing ? "nothing" : $"offset {offset}";
+    private static string FormatOffset(long offset) => offset == Nothing ? "nothing" : $"offset {offset}";
 
     /// <param name="Sent">The offset was not there before this.</param>
     /// <param name="At">It was, at some time up to this.</param>

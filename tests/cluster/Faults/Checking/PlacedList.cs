@@ -25,10 +25,10 @@ public sealed class PlacedList : IReadOnlyCollection<Placed>
         Count++;
         if (_runs > 0)
         {
-            var last = At(_runs - 1);
+            var last = RunAt(_runs - 1);
             if (last.IsFollowedBy(run))
             {
-                At(_runs - 1) = last with { Length = last.Length + 1 };
+                RunAt(_runs - 1) = last with { Length = last.Length + 1 };
                 return;
             }
         }
@@ -38,14 +38,14 @@ public sealed class PlacedList : IReadOnlyCollection<Placed>
             _chunks.Add(new Run[PerChunk]);
         }
 
-        At(_runs++) = run;
+        RunAt(_runs++) = run;
     }
 
     public IEnumerator<Placed> GetEnumerator()
     {
         for (var index = 0; index < _runs; index++)
         {
-            var (offset, writer, number, at, length) = At(index);
+            var (offset, writer, number, at, length) = RunAt(index);
             for (var next = 0; next < length; next++)
             {
                 yield return new Placed(offset + next, new Value(writer, number + next), TimeSpan.FromMilliseconds(at));
@@ -55,7 +55,7 @@ public sealed class PlacedList : IReadOnlyCollection<Placed>
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
-    private ref Run At(int index) => ref _chunks[index / PerChunk][index % PerChunk];
+    private ref Run RunAt(int index) => ref _chunks[index / PerChunk][index % PerChunk];
 
     [StructLayout(LayoutKind.Sequential, Pack = sizeof(int))]
     private readonly record struct Run(long Offset, int Writer, long Number, uint AtMs, int Length)

@@ -85,13 +85,13 @@ public sealed class RegistryLedger
             }
         }
 
-        foreach (var schema in listed.Where(IsOtherwiseKnown))
+        foreach (var schema in listed.Where(ConflictsWithAcknowledgedId))
         {
             yield return (ViolationKind.IdReused, $"{schema.Subject} lists {schema.Schema} with id {schema.Id}, which clients know otherwise");
         }
     }
 
-    private bool IsOtherwiseKnown(ListedSchema listed)
+    private bool ConflictsWithAcknowledgedId(ListedSchema listed)
     {
         lock (_lock)
         {

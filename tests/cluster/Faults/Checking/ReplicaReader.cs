@@ -15,11 +15,11 @@ public static class ReplicaReader
     {
         // The names are base offsets of one width: their order is the log's.
         var files = Directory.GetFiles(folder, "*.log").Order(StringComparer.Ordinal).ToList();
-        var digest = DigestOf(files);
-        return new(node, others.FirstOrDefault(other => other.Digest == digest)?.Records ?? RecordsOf(files), digest);
+        var digest = ComputeDigest(files);
+        return new(node, others.FirstOrDefault(other => other.Digest == digest)?.Records ?? ReadRecords(files), digest);
     }
 
-    private static string DigestOf(List<string> files)
+    private static string ComputeDigest(List<string> files)
     {
         using var digest = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         foreach (var file in files)
@@ -30,7 +30,7 @@ public static class ReplicaReader
         return Convert.ToHexString(digest.GetHashAndReset())[..16];
     }
 
-    private static List<Placed> RecordsOf(List<string> files)
+    private static List<Placed> ReadRecords(List<string> files)
     {
         var records = new List<Placed>();
         foreach (var file in files)

@@ -56,7 +56,7 @@ public sealed class CopyLoad(RealCluster cluster, int partitions, Action<Violati
 
     public void Kill(int instance)
     {
-        Check();
+        ReportAndRestartExitedInstances();
         _instances[instance]!.Kill();
         _instances[instance]!.WaitForExit();
     }
@@ -99,14 +99,14 @@ public sealed class CopyLoad(RealCluster cluster, int partitions, Action<Violati
             Wait.TryUntil(
                 () =>
                 {
-                    missing = Missing(histories);
+                    missing = FindMissingRecords(histories);
                     return missing.Count == 0;
                 },
                 Timeout);
         }
         while (missing.Count > 0 && Count > before && !_reading.IsCompleted);
 
-        Check();
+        ReportAndRestartExitedInstances();
         if (_reading.IsFaulted)
         {
             throw new InvalidOperationException("The copy cannot be read.", _reading.Exception);
@@ -130,7 +130,7 @@ public sealed class CopyLoad(RealCluster cluster, int partitions, Action<Violati
     }
 
     /// <summary>An instance that has ended by itself has failed: what a cluster does while nodes are killed is no reason for it.</summary>
-    private void Check()
+    private void ReportAndRestartExitedInstances()
     {
         foreach (var (index, instance) in _instances.Index())
         {
@@ -148,7 +148,7 @@ public sealed class CopyLoad(RealCluster cluster, int partitions, Action<Violati
     }
 
     /// <summary>The first record of each partition that the copy lacks, with how many there are.</summary>
-    private List<Violation> Missing(IReadOnlyList<PartitionHistory> histories)
+    private List<Violation> FindMissingRecords(IReadOnlyList<PartitionHistory> histories)
     {
         lock (_lock)
         {

@@ -28,7 +28,7 @@ public sealed class DamageTargets(string topic, Random random)
 
     public IReadOnlyList<DamageTarget> Choose(IEnumerable<string> directories, IReadOnlyCollection<DirectoryPart> parts) =>
     [
-        .. directories.SelectMany(In).Where(target => parts.Contains(target.Part)).GroupBy(target => target.Part)
+        .. directories.SelectMany(ListTargetsInLogDirectory).Where(target => parts.Contains(target.Part)).GroupBy(target => target.Part)
             .Select(part => ChooseOne([.. part])),
     ];
 
@@ -40,13 +40,13 @@ public sealed class DamageTargets(string topic, Random random)
         return kind.ElementAt(random.Next(kind.Count()));
     }
 
-    private IEnumerable<DamageTarget> In(string directory) =>
+    private IEnumerable<DamageTarget> ListTargetsInLogDirectory(string directory) =>
     [
         .. FilesOf(directory).Select(path => new DamageTarget(path, PartOf(Path.GetFileName(path)), Path.GetFileName(path), null)),
-        .. Directory.GetDirectories(directory).Order(StringComparer.Ordinal).SelectMany(InFolder),
+        .. Directory.GetDirectories(directory).Order(StringComparer.Ordinal).SelectMany(ListTargetsInPartition),
     ];
 
-    private List<DamageTarget> InFolder(string folder)
+    private List<DamageTarget> ListTargetsInPartition(string folder)
     {
         var files = FilesOf(folder);
         var segments = files.FindAll(path => Path.GetExtension(path) == ".log");

@@ -34,7 +34,7 @@ public static class FileDamage
         {
             1 => Truncate(file, position),
             2 => ZeroBlock(file, position / BlockBytes * BlockBytes),
-            3 when path.EndsWith(".log", StringComparison.Ordinal) => FlipBit(file, BatchAt(file, position) + random.Next(UncheckedBytes), random),
+            3 when path.EndsWith(".log", StringComparison.Ordinal) => FlipBit(file, FindBatchStart(file, position) + random.Next(UncheckedBytes), random),
             _ => FlipBit(file, position, random),
         };
         // The damage must outlast a power cut.
@@ -50,7 +50,7 @@ public static class FileDamage
         return bytes.AsSpan(0, read).LastIndexOfAnyExcept((byte)0) + 1;
     }
 
-    private static long BatchAt(FileStream file, long position)
+    private static long FindBatchStart(FileStream file, long position)
     {
         var bytes = new byte[Model.RecordBatchHeader.Size];
         long start = 0;

@@ -32,10 +32,10 @@ internal sealed class ReplicaAudit(RealCluster cluster, string topic)
         var left = partitions.Distinct().ToList();
         while (true)
         {
-            var problems = left.Select(partition => (Partition: partition, Text: ProblemOf(partition)))
+            var problems = left.Select(partition => (Partition: partition, Text: FindProblem(partition)))
                 .Where(found => found.Text is not null).ToList();
             left = problems.ConvertAll(problem => problem.Partition);
-            List<string> texts = [.. problems.Select(problem => $"{problem.Partition}: {problem.Text}"), .. AwaitingRepair()];
+            List<string> texts = [.. problems.Select(problem => $"{problem.Partition}: {problem.Text}"), .. DescribePendingRepairs()];
             if (texts.Count == 0 || clock.Elapsed > RepairTimeout)
             {
                 return texts;
@@ -45,22 +45,22 @@ internal sealed class ReplicaAudit(RealCluster cluster, string topic)
         }
     }
 
-    private IEnumerable<string> AwaitingRepair() =>
+    private IEnumerable<string> DescribePendingRepairs() =>
         from id in cluster.Ids
         let count = cluster.GaugeOf(id, "milena_log_damaged_replicas")
         where count > 0
         select $"node {id} reports {count} damaged replicas";
 
-    private string? ProblemOf(TopicPartition partition)
+    private string? FindProblem(TopicPartition partition)
     {
         IReadOnlyList<int> ids = partition == MetadataLog ? cluster.Ids : cluster.Describe(partition.Topic)[partition.Partition].ReplicaNodes;
         try
         {
             // Each replica is compared with one that was read before it, because the logs grow meanwhile.
-            var replicas = ids.Append(ids[0]).Select(id => (Id: id, Content: Read(id, partition))).ToList();
+            var replicas = ids.Append(ids[0]).Select(id => (Id: id, Content: ReadReplica(id, partition))).ToList();
             foreach (var (earlier, later) in replicas.Zip(replicas.Skip(1)))
             {
-                if (Lacking(partition, earlier.Content, later.Content) is { } offset)
+                if (FindFirstMissingOffset(partition, earlier.Content, later.Content) is { } offset)
                 {
                     return $"node {later.Id} lacks offset {offset} of node {earlier.Id}";
                 }
@@ -74,11 +74,11 @@ internal sealed class ReplicaAudit(RealCluster cluster, string topic)
         }
     }
 
-    private ReplicaContent Read(int id, TopicPartition partition) =>
+    private ReplicaContent ReadReplica(int id, TopicPartition partition) =>
         ReplicaContent.Read(cluster.FolderOf(id, partition.Topic, partition.Partition), partition.Topic != topic && partition != MetadataLog);
 
     /// <summary>Each node replaces the beginning of its metadata log by snapshots of its own, so only the ends are compared there.</summary>
-    private static long? Lacking(TopicPartition partition, ReplicaContent earlier, ReplicaContent later)
+    private static long? FindFirstMissingOffset(TopicPartition partition, ReplicaContent earlier, ReplicaContent later)
     {
         if (partition != MetadataLog)
         {

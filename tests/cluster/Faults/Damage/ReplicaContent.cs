@@ -49,13 +49,13 @@ public sealed class ReplicaContent
                 throw new InvalidDataException($"{path} is damaged at byte {position}");
             }
 
-            Add(header, rest[RecordBatchHeader.Size..header.SizeInBytes]);
+            AddBatch(header, rest[RecordBatchHeader.Size..header.SizeInBytes]);
             EndOffset = header.NextOffset;
             position += header.SizeInBytes;
         }
     }
 
-    private void Add(in RecordBatchHeader header, ReadOnlySpan<byte> records)
+    private void AddBatch(in RecordBatchHeader header, ReadOnlySpan<byte> records)
     {
         if (!_isCompacted)
         {

@@ -48,7 +48,7 @@ public sealed class KeyChecker
         }
 
         checker.CheckRealTime();
-        checker.Compare("the final read", TimeSpan.MaxValue, log, finalRead);
+        checker.CompareRecords("the final read", TimeSpan.MaxValue, log, finalRead);
         return checker._violations;
     }
 
@@ -79,7 +79,7 @@ public sealed class KeyChecker
         var records = places.ConvertAll(place => _log[place]);
         if (append.Outcome == AppendOutcome.Acknowledged && !records.Exists(record => record.Offset == append.Version))
         {
-            Report(ViolationKind.Lost, append.Ended, $"{append} is not in the log at its version; the log has {Text(records)}");
+            Report(ViolationKind.Lost, append.Ended, $"{append} is not in the log at its version; the log has {FormatRecords(records)}");
         }
 
         if (records.Count == 0)
@@ -92,7 +92,7 @@ public sealed class KeyChecker
         if (!records.SequenceEqual(whole))
         {
             var hasCopies = records.DistinctBy(record => record.Index).Count() < records.Count;
-            Report(hasCopies ? ViolationKind.Duplicated : ViolationKind.Torn, append.Ended, $"of {append}, the log has {Text(records)}");
+            Report(hasCopies ? ViolationKind.Duplicated : ViolationKind.Torn, append.Ended, $"of {append}, the log has {FormatRecords(records)}");
         }
         else if (append.Outcome == AppendOutcome.Acknowledged && append.Version != version)
         {
@@ -129,7 +129,7 @@ public sealed class KeyChecker
         {
             var first = PlaceOf(read.From);
             var end = PlaceOf(Math.Min(read.To, read.Version) + 1);
-            Compare($"{read}", read.Ended, [.. _log.Skip(first).Take(end - first)], read.Records);
+            CompareRecords($"{read}", read.Ended, [.. _log.Skip(first).Take(end - first)], read.Records);
         }
     }
 
@@ -166,12 +166,12 @@ public sealed class KeyChecker
         }
     }
 
-    private void Compare(string what, TimeSpan at, IReadOnlyList<KeyedRecord> expected, IReadOnlyList<KeyedRecord> actual)
+    private void CompareRecords(string what, TimeSpan at, IReadOnlyList<KeyedRecord> expected, IReadOnlyList<KeyedRecord> actual)
     {
         var equal = expected.Zip(actual).TakeWhile(pair => pair.First == pair.Second).Count();
         if (equal < Math.Max(expected.Count, actual.Count))
         {
-            Report(ViolationKind.WrongRead, at, $"{what} has {Text(actual.Skip(equal))} where the log has {Text(expected.Skip(equal))}");
+            Report(ViolationKind.WrongRead, at, $"{what} has {FormatRecords(actual.Skip(equal))} where the log has {FormatRecords(expected.Skip(equal))}");
         }
     }
 
@@ -182,7 +182,7 @@ public sealed class KeyChecker
         return place < 0 ? ~place : place;
     }
 
-    private static string Text(IEnumerable<KeyedRecord> records) => $"[{string.Join(", ", records.Take(ShownRecords))}]";
+    private static string FormatRecords(IEnumerable<KeyedRecord> records) => $"[{string.Join(", ", records.Take(ShownRecords))}]";
 
     private void Report(ViolationKind kind, TimeSpan at, string what) => _violations.Add(new Violation(kind, -1, at, $"key {_key}: {what}"));
 }

@@ -106,7 +106,7 @@ internal sealed class KeyWorker(string bootstrap, int number, Random random, Fun
             _ => _versions[key],
         };
         var count = random.Next(3) == 0 ? random.Next(2, KeyedRecord.MaxPerAppend + 1) : 1;
-        var append = Begin(count, expected);
+        var append = BeginAppend(count, expected);
         using var givingUp = new CancellationTokenSource(random.Next(20) == 0 ? random.Next(1, 4) : Timeout.Infinite);
         var id = random.Next(2) == 0 ? $"{append.Number}" : null;
         append = await SendAsync(key, append, id, givingUp.Token);
@@ -119,7 +119,7 @@ internal sealed class KeyWorker(string bootstrap, int number, Random random, Fun
             }
         }
 
-        Complete(key, append);
+        CompleteAppend(key, append);
     }
 
     private async Task<KeyAppend> SendAsync(string key, KeyAppend append, string? id, CancellationToken cancellation)
@@ -148,22 +148,22 @@ internal sealed class KeyWorker(string bootstrap, int number, Random random, Fun
 
     private async Task ProduceAsync(string key)
     {
-        var append = Begin(count: 1, KeyVersion.Any);
+        var append = BeginAppend(count: 1, KeyVersion.Any);
         try
         {
             var position = await _client.SendAsync(KeyLoad.Topic, key, KeyedRecord.ValueOf(append.Number, 0));
-            Complete(key, append with { Outcome = AppendOutcome.Acknowledged, Version = position.Offset });
+            CompleteAppend(key, append with { Outcome = AppendOutcome.Acknowledged, Version = position.Offset });
         }
         catch (ClientException)
         {
-            Complete(key, append);
+            CompleteAppend(key, append);
         }
     }
 
-    private KeyAppend Begin(int count, long expected) =>
+    private KeyAppend BeginAppend(int count, long expected) =>
         new(clock(), TimeSpan.MaxValue, (++_appends * MaxWorkers) + number, count, expected, AppendOutcome.Unknown);
 
-    private void Complete(string key, KeyAppend append)
+    private void CompleteAppend(string key, KeyAppend append)
     {
         History.Add((key, append with { Ended = clock() }));
         _versions[key] = Math.Max(_versions[key], append.Version);

@@ -19,10 +19,10 @@ internal static class ClockFaults
             "a node's wall clock jumps by up to 55 minutes, ahead or back, and returns after 8 to 20 s",
             Bar.OfEachPartition(5),
             Needs.Clocks,
-            Shift),
+            ShiftClock),
     ];
 
-    private static void Shift(Scene scene)
+    private static void ShiftClock(Scene scene)
     {
         var (id, role) = scene.SomeLeader();
         var minutes = scene.Random.Next(1, MaxShiftMinutes + 1) * (scene.Random.Next(2) == 0 ? 1 : -1);

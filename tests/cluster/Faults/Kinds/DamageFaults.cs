@@ -41,7 +41,7 @@ internal static class DamageFaults
     /// </remarks>
     private static void DamageRunning(Scene scene)
     {
-        var id = Victim(scene);
+        var id = ChooseVictim(scene);
         DirectoryPart[] first = [DirectoryPart.LoadRecords, DirectoryPart.PartitionFiles];
         var damage = NodeDamage.Inflict(scene, id, first);
         damage.LeadAndRead();
@@ -60,21 +60,21 @@ internal static class DamageFaults
         }
 
         scene.Cluster.Start(id);
-        Check(scene, damage);
+        CheckRepair(scene, damage);
     }
 
     private static void DamageOne(Scene scene, Action<Scene, int> end)
     {
-        var id = Victim(scene);
+        var id = ChooseVictim(scene);
         end(scene, id);
         var damage = NodeDamage.InflictEverywhere(scene, id);
         scene.Cluster.Start(id);
-        Check(scene, damage);
+        CheckRepair(scene, damage);
     }
 
     private static void DamageWithOtherDown(Scene scene)
     {
-        var id = Victim(scene);
+        var id = ChooseVictim(scene);
         var other = scene.AnyOf([.. scene.Others(id)]);
         var isPaused = scene.Random.Next(2) == 0;
         scene.Note($"node {other} is {(isPaused ? "paused" : "killed")}");
@@ -101,13 +101,13 @@ internal static class DamageFaults
         }
 
         starting.GetAwaiter().GetResult();
-        Check(scene, damage);
+        CheckRepair(scene, damage);
     }
 
     /// <summary>An intact node starts late, so that the damaged one has a say in the first elections.</summary>
     private static void DamageOneOfAll(Scene scene, Action<Scene> end)
     {
-        var id = Victim(scene);
+        var id = ChooseVictim(scene);
         var late = scene.AnyOf([.. scene.Others(id)]);
         end(scene);
         var damage = NodeDamage.InflictEverywhere(scene, id);
@@ -115,12 +115,12 @@ internal static class DamageFaults
         Scene.Hold(scene.Duration(0, MaxLateSeconds));
         scene.Cluster.Start(late);
         starting.GetAwaiter().GetResult();
-        Check(scene, damage);
+        CheckRepair(scene, damage);
     }
 
     private static void CutOne(Scene scene)
     {
-        var id = Victim(scene);
+        var id = ChooseVictim(scene);
         Kill(scene, id);
         scene.Cluster.PowerCutDisks![id - 1].Cut();
         scene.Cluster.Start(id);
@@ -133,7 +133,7 @@ internal static class DamageFaults
         scene.Cluster.Start();
     }
 
-    private static void Check(Scene scene, NodeDamage damage)
+    private static void CheckRepair(Scene scene, NodeDamage damage)
     {
         // First as the node comes back, which may be before it has noticed anything, and then when it is repaired.
         damage.LeadAndRead();
@@ -142,7 +142,7 @@ internal static class DamageFaults
         damage.LeadAndRead();
     }
 
-    private static int Victim(Scene scene)
+    private static int ChooseVictim(Scene scene)
     {
         var (id, role) = scene.Random.Next(2) == 0 ? scene.SomeLeader() : (scene.AnyNode(), "chosen by chance");
         scene.Print($"node {id}, {role}");

@@ -53,9 +53,9 @@ internal static class DiskFaults
         Directory.EnumerateDirectories(scene.Cluster.LogDirectoriesOf(id).Last(), $"{scene.Topic}-*")
             .Any(folder => !Path.GetFileName(folder).Contains('.', StringComparison.Ordinal));
 
-    private static void CutTail(Scene scene) => Damage(scene, "cut", file => file.SetLength(Math.Max(0, file.Length - DamagedBytes)));
+    private static void CutTail(Scene scene) => DamageActiveSegment(scene, "cut", file => file.SetLength(Math.Max(0, file.Length - DamagedBytes)));
 
-    private static void FlipTail(Scene scene) => Damage(scene, "flipped", file =>
+    private static void FlipTail(Scene scene) => DamageActiveSegment(scene, "flipped", file =>
     {
         var bytes = new byte[Math.Min(file.Length, DamagedBytes)];
         file.Seek(-bytes.Length, SeekOrigin.End);
@@ -64,7 +64,7 @@ internal static class DiskFaults
         file.Write([.. bytes.Select(value => (byte)~value)]);
     });
 
-    private static void Damage(Scene scene, string what, Action<FileStream> damage)
+    private static void DamageActiveSegment(Scene scene, string what, Action<FileStream> damage)
     {
         var partition = scene.AnyPartition();
         var id = scene.AnyOf(scene.Replicas()[partition]);

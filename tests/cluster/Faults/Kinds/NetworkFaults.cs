@@ -21,7 +21,7 @@ internal static class NetworkFaults
             "the link between two nodes slow and lossy (400 kbit/s, a queue of 20 packets), for 8 to 20 s",
             Bar.OfEachPartition(5),
             Needs.Network,
-            Slow),
+            SlowDownLink),
     ];
 
     private static void Isolate(Scene scene)
@@ -42,23 +42,23 @@ internal static class NetworkFaults
 
     private static void CutLink(Scene scene)
     {
-        var (one, other) = SomeLink(scene);
+        var (one, other) = ChooseLink(scene);
         Inflict(scene, $"between {one} and {other}", network => network.CutBothWays(one, other));
     }
 
     private static void CutOneWay(Scene scene)
     {
-        var (one, other) = SomeLink(scene);
+        var (one, other) = ChooseLink(scene);
         Inflict(scene, $"from {one} to {other}", network => network.Cut(one, other));
     }
 
-    private static void Slow(Scene scene)
+    private static void SlowDownLink(Scene scene)
     {
-        var (one, other) = SomeLink(scene);
+        var (one, other) = ChooseLink(scene);
         Inflict(scene, $"between {one} and {other}", network => network.Slow(one, other, SlowKbit, SlowPackets));
     }
 
-    private static (int One, int Other) SomeLink(Scene scene)
+    private static (int One, int Other) ChooseLink(Scene scene)
     {
         var (id, _) = scene.SomeLeader();
         var others = scene.Others(id).ToList();

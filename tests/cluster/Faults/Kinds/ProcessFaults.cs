@@ -48,12 +48,12 @@ internal static class ProcessFaults
     private static void KillLeader(Scene scene)
     {
         var partition = scene.AnyPartition();
-        Kill(scene, scene.LeaderOf(partition), $"leader of partition {partition}");
+        KillAndRestartNode(scene, scene.LeaderOf(partition), $"leader of partition {partition}");
     }
 
-    private static void KillController(Scene scene) => Kill(scene, scene.Cluster.Controller(), "the controller");
+    private static void KillController(Scene scene) => KillAndRestartNode(scene, scene.Cluster.Controller(), "the controller");
 
-    private static void Kill(Scene scene, int id, string role)
+    private static void KillAndRestartNode(Scene scene, int id, string role)
     {
         var time = scene.DownTime();
         scene.Print($"node {id}, {role}, for {time.TotalSeconds} s");

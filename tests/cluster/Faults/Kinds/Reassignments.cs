@@ -28,9 +28,9 @@ internal static class Reassignments
 
     private static void Move(Scene scene)
     {
-        var targets = Targets(scene);
+        var targets = ChooseTargetReplicas(scene);
         var isTakenBack = scene.Random.Next(3) == 0;
-        scene.Print($"to {Text(targets)}{(isTakenBack ? ", and taken back" : "")}");
+        scene.Print($"to {FormatTargets(targets)}{(isTakenBack ? ", and taken back" : "")}");
         Reassign(scene, targets);
         if (isTakenBack)
         {
@@ -40,17 +40,17 @@ internal static class Reassignments
         }
         else
         {
-            WaitUntilThere(scene, targets);
+            WaitUntilReassigned(scene, targets);
         }
     }
 
     private static void MoveAndKill(Scene scene)
     {
-        var targets = Targets(scene);
+        var targets = ChooseTargetReplicas(scene);
         var (id, role) = scene.Random.Next(2) == 0 ? scene.SomeLeader() : (scene.AnyOf(targets[scene.AnyPartition()]), "to which a partition moves");
         var isBefore = scene.Random.Next(2) == 0;
         var time = scene.DownTime();
-        scene.Print($"to {Text(targets)}; node {id}, {role}, killed {(isBefore ? "before" : "after")} it is asked for, for {time.TotalSeconds} s");
+        scene.Print($"to {FormatTargets(targets)}; node {id}, {role}, killed {(isBefore ? "before" : "after")} it is asked for, for {time.TotalSeconds} s");
         Action[] steps = [() => scene.Cluster.Node(id).Kill(), () => Reassign(scene, targets)];
         foreach (var step in isBefore ? steps : [.. steps.Reverse()])
         {
@@ -60,13 +60,13 @@ internal static class Reassignments
 
         Scene.Hold(time);
         scene.Cluster.Start(id);
-        WaitUntilThere(scene, targets);
+        WaitUntilReassigned(scene, targets);
     }
 
     private static void HoldAMoment(Scene scene) => Scene.Hold(TimeSpan.FromMilliseconds(scene.Random.Next(MaxMomentMs)));
 
     /// <summary>Of each partition three nodes, the first of which is to lead it.</summary>
-    private static Dictionary<int, IReadOnlyList<int>> Targets(Scene scene) => scene.Replicas().Index().ToDictionary(
+    private static Dictionary<int, IReadOnlyList<int>> ChooseTargetReplicas(Scene scene) => scene.Replicas().Index().ToDictionary(
         partition => partition.Index,
         _ => (IReadOnlyList<int>)[.. scene.Cluster.Ids.OrderBy(_ => scene.Random.Next()).Take(RealCluster.Replicas)]);
 
@@ -79,11 +79,11 @@ internal static class Reassignments
         }
     }
 
-    private static void WaitUntilThere(Scene scene, Dictionary<int, IReadOnlyList<int>> targets) => Wait.Until(
+    private static void WaitUntilReassigned(Scene scene, Dictionary<int, IReadOnlyList<int>> targets) => Wait.Until(
         () => scene.Replicas().Index().All(partition => partition.Item.SequenceEqual(targets[partition.Index])),
         Timeout,
-        () => $"the partitions are at {Text(targets)}; they are at {string.Join("; ", scene.Replicas().Select(replica => string.Join(',', replica)))}");
+        () => $"the partitions are at {FormatTargets(targets)}; they are at {string.Join("; ", scene.Replicas().Select(replica => string.Join(',', replica)))}");
 
-    private static string Text(Dictionary<int, IReadOnlyList<int>> targets) =>
+    private static string FormatTargets(Dictionary<int, IReadOnlyList<int>> targets) =>
         string.Join("; ", targets.OrderBy(target => target.Key).Select(target => string.Join(',', target.Value)));
 }

@@ -20,16 +20,16 @@ internal static class RegistryFaults
             "kill -9 of a node while clients register schemas through all nodes; it comes back after 3 to 8 s",
             null,
             Needs.Registries,
-            scene => Kill(scene, scene.AnyNode)),
+            scene => KillNodeDuringRegistration(scene, scene.AnyNode)),
         new(
             "schemas-killed",
             "kill -9 of the leader of the topic that holds the schemas, meanwhile",
             null,
             Needs.Registries,
-            scene => Kill(scene, () => scene.Cluster.Describe(RegistryLoad.Topic)[0].LeaderId)),
+            scene => KillNodeDuringRegistration(scene, () => scene.Cluster.Describe(RegistryLoad.Topic)[0].LeaderId)),
     ];
 
-    private static void Kill(Scene scene, Func<int> choose)
+    private static void KillNodeDuringRegistration(Scene scene, Func<int> choose)
     {
         var registries = scene.Registries;
         registries.Begin();

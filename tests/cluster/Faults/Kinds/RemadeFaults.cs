@@ -54,9 +54,9 @@ internal static class RemadeFaults
         }
 
         // The topics have their own random generator: this thread and the other one do not share any.
-        DoWhile(topics.RemakeNext, () =>
+        RepeatDuring(topics.RemakeNext, () =>
         {
-            Parallel.ForEach(ids, id => End(scene, id, isKilled));
+            Parallel.ForEach(ids, id => KillOrStopNode(scene, id, isKilled));
             Scene.Hold(time);
             Parallel.ForEach(ids, scene.Cluster.Start);
         });
@@ -68,7 +68,7 @@ internal static class RemadeFaults
         var (id, role) = scene.SomeLeader();
         var time = scene.DownTime();
         scene.Print($"node {id}, {role}, killed for {time.TotalSeconds} s");
-        DoWhile(
+        RepeatDuring(
             () =>
             {
                 foreach (var item in scene.Cluster.Ids)
@@ -79,7 +79,7 @@ internal static class RemadeFaults
             () =>
             {
                 Scene.Hold(scene.Duration(0, 1));
-                End(scene, id, isKilled: true);
+                KillOrStopNode(scene, id, isKilled: true);
                 Scene.Hold(time);
                 scene.Cluster.Start(id);
                 // It leads again what it led before, and reads the groups' offsets for that.
@@ -92,9 +92,9 @@ internal static class RemadeFaults
         _ = scene.Remade;
         var id = scene.AnyNode();
         var ends = Enumerable.Range(0, scene.Random.Next(1, MaxEndedStarts + 1))
-            .Select(_ => (After: SomeStep(scene), InOrder: scene.Random.Next(2) == 0)).ToList();
+            .Select(_ => (After: ChooseTimeDuringStartup(scene), InOrder: scene.Random.Next(2) == 0)).ToList();
         scene.Print($"node {id}, {string.Join(", ", ends.Select(end => $"{(end.InOrder ? "stopped" : "killed")} {end.After.TotalSeconds:F1} s after its start"))}");
-        End(scene, id, isKilled: false);
+        KillOrStopNode(scene, id, isKilled: false);
         foreach (var (after, inOrder) in ends)
         {
             scene.Cluster.StartAndEnd(id, after, inOrder);
@@ -108,10 +108,10 @@ internal static class RemadeFaults
         var topics = scene.Remade.Topics;
         var early = scene.AnyNode();
         var late = scene.AnyOf([.. scene.Others(early)]);
-        var waits = scene.Random.Next(2) == 0 ? SomeStep(scene) : TimeSpan.Zero;
+        var waits = scene.Random.Next(2) == 0 ? ChooseTimeDuringStartup(scene) : TimeSpan.Zero;
         var time = scene.Duration(MinLateSeconds, MaxLateSeconds);
         scene.Print($"{scene.Everybody}; node {early} waits alone for {waits.TotalSeconds:F1} s, and node {late} is late by {time.TotalSeconds} s");
-        Parallel.ForEach(scene.Cluster.Ids, id => End(scene, id, isKilled: false));
+        Parallel.ForEach(scene.Cluster.Ids, id => KillOrStopNode(scene, id, isKilled: false));
         if (waits > TimeSpan.Zero)
         {
             scene.Cluster.StartAndEnd(early, waits, inOrder: true);
@@ -134,9 +134,9 @@ internal static class RemadeFaults
         scene.Cluster.Start(late);
     }
 
-    private static TimeSpan SomeStep(Scene scene) => TimeSpan.FromMilliseconds(scene.Random.Next(MinStartMs, MaxStartMs));
+    private static TimeSpan ChooseTimeDuringStartup(Scene scene) => TimeSpan.FromMilliseconds(scene.Random.Next(MinStartMs, MaxStartMs));
 
-    private static void End(Scene scene, int id, bool isKilled)
+    private static void KillOrStopNode(Scene scene, int id, bool isKilled)
     {
         if (isKilled)
         {
@@ -149,7 +149,7 @@ internal static class RemadeFaults
     }
 
     /// <summary>Does something again and again while something else happens.</summary>
-    private static void DoWhile(Action repeatedAction, Action fault)
+    private static void RepeatDuring(Action repeatedAction, Action fault)
     {
         var happening = Task.Run(fault);
         try

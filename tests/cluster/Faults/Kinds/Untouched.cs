@@ -12,42 +12,42 @@ internal static class Untouched
     private const int PassingRecords = 100_000;
     private const int RecordBytes = 10_000;
 
-    private static readonly TimeSpan Long = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ObservationTime = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan FlushTimeout = TimeSpan.FromSeconds(60);
 
     private static int _lastTopic;
 
     public static FaultKind Kind { get; } = new(
         "untouched", "nothing, for 30 s, only where it is asked for: a leader or controller that changes is a false alarm", null, Needs.Nothing,
-        Check);
+        CheckLeadershipIsStable);
 
     /// <remarks>To make a topic or delete it waits for disks that have much to write, and nothing else in a node may wait with it.</remarks>
     public static FaultKind WithTopics { get; } = new(
         "untouched-topics", "the same, while topics are made, get a GB of records each, and are deleted", null, Needs.Nothing, CheckWhileTopicsPass);
 
-    private static void Check(Scene scene)
+    private static void CheckLeadershipIsStable(Scene scene)
     {
-        scene.Print($"for {Long.TotalSeconds} s");
-        AccuseOfChanges(scene, () => Scene.Hold(Long));
+        scene.Print($"for {ObservationTime.TotalSeconds} s");
+        ReportLeadershipChanges(scene, () => Scene.Hold(ObservationTime));
     }
 
     private static void CheckWhileTopicsPass(Scene scene)
     {
-        scene.Print($"for {Long.TotalSeconds} s, while topics come and go");
+        scene.Print($"for {ObservationTime.TotalSeconds} s, while topics come and go");
         var clock = Stopwatch.StartNew();
-        AccuseOfChanges(scene, () =>
+        ReportLeadershipChanges(scene, () =>
         {
-            while (clock.Elapsed < Long)
+            while (clock.Elapsed < ObservationTime)
             {
                 var topic = string.Create(CultureInfo.InvariantCulture, $"passing-{Interlocked.Increment(ref _lastTopic)}");
                 scene.Cluster.CreateTopic(topic, PassingPartitions);
-                Fill(scene.Cluster.Bootstrap, topic);
+                FillTopic(scene.Cluster.Bootstrap, topic);
                 scene.Cluster.DeleteTopic(topic);
             }
         });
     }
 
-    private static void AccuseOfChanges(Scene scene, Action meanwhile)
+    private static void ReportLeadershipChanges(Scene scene, Action meanwhile)
     {
         var controller = scene.Cluster.Controller();
         var before = scene.Leaders();
@@ -65,7 +65,7 @@ internal static class Untouched
         }
     }
 
-    private static void Fill(string bootstrap, string topic)
+    private static void FillTopic(string bootstrap, string topic)
     {
         using var producer = new ProducerBuilder<Null, byte[]>(new ProducerConfig { BootstrapServers = bootstrap, Acks = Acks.All, LingerMs = 5 })
             .Build();

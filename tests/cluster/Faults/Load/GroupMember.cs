@@ -58,11 +58,11 @@ internal sealed class GroupMember : LoadConsumer
             if (_uncommitted.Count > 0)
             {
                 Commit(consumer);
-                Check(consumer);
+                CheckCommittedOffsets(consumer);
             }
             else if (!_hasChecked)
             {
-                Check(consumer);
+                CheckCommittedOffsets(consumer);
             }
 
             sinceCommit.Restart();
@@ -91,7 +91,7 @@ internal sealed class GroupMember : LoadConsumer
         }
     }
 
-    private void Check(IConsumer<Ignore, byte[]> consumer)
+    private void CheckCommittedOffsets(IConsumer<Ignore, byte[]> consumer)
     {
         _hasChecked = false;
         try

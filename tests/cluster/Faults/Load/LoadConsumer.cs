@@ -101,12 +101,12 @@ public abstract class LoadConsumer : IDisposable
         config.GroupProtocol = protocol;
         var builder = new ConsumerBuilder<Ignore, byte[]>(config)
             .SetErrorHandler((_, _) => { })
-            .SetLogHandler((_, line) => Logged(settings, line));
+            .SetLogHandler((_, line) => ForwardLogLine(settings, line));
         configure?.Invoke(builder);
         return builder.Build();
     }
 
-    private void Logged(LoadSettings settings, LogMessage line)
+    private void ForwardLogLine(LoadSettings settings, LogMessage line)
     {
         // After each commit it lists its partitions.
         if (!line.Facility.StartsWith("DUMP", StringComparison.Ordinal))

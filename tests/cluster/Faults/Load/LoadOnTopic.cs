@@ -16,7 +16,7 @@ internal sealed class LoadOnTopic : IDisposable
 
     private readonly LoadSettings _settings;
     private readonly LoadWriter[] _writers;
-    private readonly LoadReader _again;
+    private readonly LoadReader _rewindingReader;
     private readonly GroupMember _member;
     private readonly List<SharingGroup> _sharing;
     private readonly ShareLedger _shares;
@@ -27,11 +27,11 @@ internal sealed class LoadOnTopic : IDisposable
     {
         _settings = settings;
         _writers = [.. Enumerable.Range(0, settings.Writers).Select(_ => new LoadWriter(settings))];
-        _again = new LoadReader(settings, "the reader that looks again");
+        _rewindingReader = new LoadReader(settings, "the reader that looks again");
         _member = new GroupMember(settings);
         _sharing = [new SharingGroup(settings, GroupProtocol.Classic)];
         _shares = new ShareLedger(settings.Histories.Count);
-        _consumers = [new LoadReader(settings, "the reader"), _again, _member];
+        _consumers = [new LoadReader(settings, "the reader"), _rewindingReader, _member];
         if (settings.HasAllGroups)
         {
             _sharing.Add(new SharingGroup(settings, GroupProtocol.Consumer));
@@ -79,7 +79,7 @@ internal sealed class LoadOnTopic : IDisposable
                 + string.Join(", ", _settings.Histories.Zip(goals).Select(pair => Math.Max(0, pair.Second - pair.First.AcknowledgedCount))));
     }
 
-    public void CheckAgain() => _again.GoBack(RecordsSeenAgain);
+    public void CheckAgain() => _rewindingReader.GoBack(RecordsSeenAgain);
 
     /// <summary>Ends the writers, then the readers when they have seen all that was acknowledged, and the group when it has committed that.</summary>
     /// <returns>What is wrong with each consumer that does not come that far.</returns>

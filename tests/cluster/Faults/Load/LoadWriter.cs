@@ -67,8 +67,8 @@ internal sealed class LoadWriter : IDisposable
         while (!_thread.IsStopping)
         {
             _fatal = null;
-            using var producer = Build();
-            WriteUntilStoppedOr(producer, Interlocked.Increment(ref _lastWriter));
+            using var producer = CreateProducer();
+            WriteUntilStoppedOrFailed(producer, Interlocked.Increment(ref _lastWriter));
             if (_fatal is { } error)
             {
                 _restarts++;
@@ -80,7 +80,7 @@ internal sealed class LoadWriter : IDisposable
         }
     }
 
-    private void WriteUntilStoppedOr(IProducer<Null, byte[]> producer, int writer)
+    private void WriteUntilStoppedOrFailed(IProducer<Null, byte[]> producer, int writer)
     {
         var partitions = _settings.Histories.Count;
         var interval = TimeSpan.FromSeconds(partitions * _settings.Writers / _settings.Rate);
@@ -110,7 +110,7 @@ internal sealed class LoadWriter : IDisposable
             producer.Produce(
                 new TopicPartition(_settings.Topic, partition),
                 new Message<Null, byte[]> { Value = value.ToBytes(_settings.ValueBytes) },
-                report => Reported(partition, value, report));
+                report => RecordDelivery(partition, value, report));
             return true;
         }
         catch (ProduceException<Null, byte[]> e) when (e.Error.Code == ErrorCode.Local_QueueFull)
@@ -124,7 +124,7 @@ internal sealed class LoadWriter : IDisposable
         }
     }
 
-    private void Reported(int partition, Value value, DeliveryReport<Null, byte[]> report)
+    private void RecordDelivery(int partition, Value value, DeliveryReport<Null, byte[]> report)
     {
         if (report.Status == PersistenceStatus.Persisted)
         {
@@ -137,7 +137,7 @@ internal sealed class LoadWriter : IDisposable
         }
     }
 
-    private IProducer<Null, byte[]> Build() => new ProducerBuilder<Null, byte[]>(new ProducerConfig
+    private IProducer<Null, byte[]> CreateProducer() => new ProducerBuilder<Null, byte[]>(new ProducerConfig
     {
         BootstrapServers = _settings.Bootstrap,
         ClientId = "faults-writer",
@@ -151,11 +151,11 @@ internal sealed class LoadWriter : IDisposable
         Debug = "eos",
     })
         .SetErrorHandler((_, error) => _fatal = error.IsFatal ? error : _fatal)
-        .SetLogHandler((_, line) => Logged(line))
+        .SetLogHandler((_, line) => HandleLogLine(line))
         .Build();
 
     // librdkafka's reports of lost brokers are expected during faults.
-    private void Logged(LogMessage line)
+    private void HandleLogLine(LogMessage line)
     {
         if (line.Facility == "FAIL")
         {

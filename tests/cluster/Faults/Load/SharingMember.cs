@@ -45,9 +45,9 @@ internal sealed class SharingMember : LoadConsumer
             _group.Id,
             AutoOffsetReset.Earliest,
             builder => builder
-                .SetPartitionsAssignedHandler((_, partitions) => Begin(partitions))
-                .SetPartitionsRevokedHandler((consumer, partitions) => End(consumer, partitions))
-                .SetPartitionsLostHandler((_, partitions) => Forget(partitions.Select(partition => partition.TopicPartition))),
+                .SetPartitionsAssignedHandler((_, partitions) => OnPartitionsAssigned(partitions))
+                .SetPartitionsRevokedHandler((consumer, partitions) => OnPartitionsRevoked(consumer, partitions))
+                .SetPartitionsLostHandler((_, partitions) => ForgetPositions(partitions.Select(partition => partition.TopicPartition))),
             _group.Protocol);
         var isMember = false;
         var since = Stopwatch.StartNew();
@@ -79,9 +79,9 @@ internal sealed class SharingMember : LoadConsumer
     }
 
     /// <summary>In the consumer protocol these are added to those that the member has, and it gives up only some.</summary>
-    private void Begin(List<TopicPartition> partitions)
+    private void OnPartitionsAssigned(List<TopicPartition> partitions)
     {
-        Forget(partitions);
+        ForgetPositions(partitions);
         if (partitions.Count > 0)
         {
             var assignment = ($"assignment {_group.NextAssignment()}, {Name}", _settings.Clock.Elapsed);
@@ -89,13 +89,13 @@ internal sealed class SharingMember : LoadConsumer
         }
     }
 
-    private void End(IConsumer<Ignore, byte[]> consumer, List<TopicPartitionOffset> partitions)
+    private void OnPartitionsRevoked(IConsumer<Ignore, byte[]> consumer, List<TopicPartitionOffset> partitions)
     {
         Commit(consumer);
-        Forget(partitions.Select(partition => partition.TopicPartition));
+        ForgetPositions(partitions.Select(partition => partition.TopicPartition));
     }
 
-    private void Forget(IEnumerable<TopicPartition> partitions)
+    private void ForgetPositions(IEnumerable<TopicPartition> partitions)
     {
         foreach (var partition in partitions)
         {

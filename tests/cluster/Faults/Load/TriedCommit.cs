@@ -21,11 +21,11 @@ internal sealed class TriedCommit(CommitLedger ledger, Stopwatch clock, IReadOnl
         try
         {
             consumer.Commit(offsets);
-            return Settle(offsets.Select(offset => (offset, false)));
+            return RecordResults(offsets.Select(offset => (offset, false)));
         }
         catch (TopicPartitionOffsetException e)
         {
-            return Settle(e.Results.Select(result => (result.TopicPartitionOffset, result.Error.IsError)));
+            return RecordResults(e.Results.Select(result => (result.TopicPartitionOffset, result.Error.IsError)));
         }
         catch (KafkaException)
         {
@@ -33,7 +33,7 @@ internal sealed class TriedCommit(CommitLedger ledger, Stopwatch clock, IReadOnl
         }
     }
 
-    private List<TopicPartitionOffset> Settle(IEnumerable<(TopicPartitionOffset Offset, bool Failed)> results)
+    private List<TopicPartitionOffset> RecordResults(IEnumerable<(TopicPartitionOffset Offset, bool Failed)> results)
     {
         var failed = new List<TopicPartitionOffset>();
         foreach (var (offset, hasFailed) in results)

@@ -30,7 +30,7 @@ internal sealed class EqualRecords(FaultsOptions options, Site source, Site own,
             await source.Client.Admin.CreateTopicAsync(topic, options.Partitions, configs: settings);
         }
 
-        Fill(options.Seed, options.Records / 2);
+        FillSource(options.Seed, options.Records / 2);
         await CompactAsync();
         foreach (var (partition, end) in (await source.OffsetsAsync(Trimmed, OffsetSpec.Latest)).Index())
         {
@@ -38,7 +38,7 @@ internal sealed class EqualRecords(FaultsOptions options, Site source, Site own,
         }
 
         await own.StartMirrorAsync(source, [.. Topics.Keys], print);
-        Fill(options.Seed + 1, options.Records - (options.Records / 2));
+        FillSource(options.Seed + 1, options.Records - (options.Records / 2));
         var starts = new Dictionary<string, long>();
         foreach (var topic in Topics.Keys)
         {
@@ -59,7 +59,7 @@ internal sealed class EqualRecords(FaultsOptions options, Site source, Site own,
         return [.. differences.OfType<string>()];
     }
 
-    private void Fill(int seed, int records)
+    private void FillSource(int seed, int records)
     {
         using var java = JavaProgram.Client(["fill", source.Bootstrap, $"{seed}", $"{records}", .. Topics.Keys]);
         _ = java.Lines().Count();
@@ -115,7 +115,7 @@ internal sealed class EqualRecords(FaultsOptions options, Site source, Site own,
             return results;
         })));
         print($"read_committed consumers have read {digests[0].Sum(words => long.Parse(words[1], null))} records of the source");
-        return Named("committed records", LogComparison.FirstDifference(
+        return LabelDifference("committed records", LogComparison.FirstDifference(
             digests[0], digests[1], (one, other) => one.SequenceEqual(other), words => string.Join(' ', words)));
     }
 
@@ -128,7 +128,7 @@ internal sealed class EqualRecords(FaultsOptions options, Site source, Site own,
             var original = source.FoldersOf(topic, partition)[0];
             var start = starts[$"{topic}-{partition}"];
             headers.AddRange(LogComparison.BatchesOf(original, start).Select(batch => batch.Header));
-            differences.AddRange(own.FoldersOf(topic, partition).Select(copy => Named(copy, LogComparison.CompareBatches(original, copy, start))));
+            differences.AddRange(own.FoldersOf(topic, partition).Select(copy => LabelDifference(copy, LogComparison.CompareBatches(original, copy, start))));
         }
 
         var codecs = headers.Where(header => !header.IsControl).CountBy(header => header.Codec).OrderBy(pair => pair.Key).ToList();
@@ -139,8 +139,8 @@ internal sealed class EqualRecords(FaultsOptions options, Site source, Site own,
 
     private string? CompareDumps(Dictionary<string, long> starts)
     {
-        using var original = Dump(source);
-        using var copy = Dump(own);
+        using var original = StartLogDump(source);
+        using var copy = StartLogDump(own);
         var lines = 0L;
         var difference = LogComparison.FirstDifference(
             LogComparison.Comparable(original.Lines(), starts).Select(Counted),
@@ -154,7 +154,7 @@ internal sealed class EqualRecords(FaultsOptions options, Site source, Site own,
         }
 
         print($"{lines} lines of kafka-dump-log are compared");
-        return Named("kafka-dump-log", lines == 0 ? "it printed no batches" : difference);
+        return LabelDifference("kafka-dump-log", lines == 0 ? "it printed no batches" : difference);
 
         string Counted(string line)
         {
@@ -163,9 +163,9 @@ internal sealed class EqualRecords(FaultsOptions options, Site source, Site own,
         }
     }
 
-    private JavaProgram Dump(Site site) => new(
+    private JavaProgram StartLogDump(Site site) => new(
         "-XX:+UseSerialGC", "-Xmx256M", "org.apache.kafka.tools.DumpLogSegments", "--print-data-log", "--files",
         string.Join(',', Partitions.SelectMany(partition => LogComparison.SegmentsOf(site.FoldersOf(partition.Topic, partition.Partition)[0]))));
 
-    private static string? Named(string what, string? difference) => difference is null ? null : $"{what}: {difference}";
+    private static string? LabelDifference(string what, string? difference) => difference is null ? null : $"{what}: {difference}";
 }

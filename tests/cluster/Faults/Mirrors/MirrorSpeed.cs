@@ -27,13 +27,13 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
         List<(Cost Replica, Cost Mirror, Cost Maker)> turns = [];
         for (var turn = 1; turn <= Turns; turn++)
         {
-            turns.Add((await ReplicateAsync(), await MirrorAsync(), await MakeMirrorAsync(turn)));
+            turns.Add((await MeasureReplicationAsync(), await MeasureMirrorAsync(), await MeasureMirrorMakerAsync(turn)));
             print($"replica: {turns[^1].Replica}; mirror: {turns[^1].Mirror}; MirrorMaker 2: {turns[^1].Maker}");
         }
 
         print($"speed of the mirror / a replica: {Median(turn => turn.Mirror.MegabytesPerSecond / turn.Replica.MegabytesPerSecond):F2}");
         print($"CPU of the mirror / MirrorMaker 2: {Median(turn => turn.Mirror.CpuPerGigabyte / turn.Maker.CpuPerGigabyte):F2}");
-        var delays = await DelaysAsync();
+        var delays = await MeasureDelaysAsync();
         print($"behind, of {delays.Count} records: median {delays[delays.Count / 2]:F3} s, p99 {delays[delays.Count * 99 / 100]:F3} s, "
             + $"at most {delays[^1]:F3} s");
         return [];
@@ -62,7 +62,7 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
         print($"{options.Records} records, {_bytes / 1e6:F0} MB, are on one node of the source");
     }
 
-    private async Task<Cost> ReplicateAsync()
+    private async Task<Cost> MeasureReplicationAsync()
     {
         var measuring = MeasureAsync(() => Task.FromResult((double)BytesOn(source, 2) / _bytes), source.Nodes.Node(2).ProcessId);
         await PlaceAsync(1, 2);
@@ -75,7 +75,7 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
             Task.WhenAll(Partitions.Select(partition => source.Client.Admin.ReassignPartitionAsync(new TopicPartition(Data, partition), nodes)));
     }
 
-    private async Task<Cost> MirrorAsync()
+    private async Task<Cost> MeasureMirrorAsync()
     {
         var measuring = MeasureAsync(() => Task.FromResult((double)BytesOn(own, 1) / _bytes), own.Nodes.Node(1).ProcessId);
         await own.StartMirrorAsync(source, [Data], print);
@@ -86,7 +86,7 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
     }
 
     /// <summary>With its defaults and the JVM's options of Kafka's scripts, but without heartbeats and checkpoints.</summary>
-    private async Task<Cost> MakeMirrorAsync(int turn)
+    private async Task<Cost> MeasureMirrorMakerAsync(int turn)
     {
         var alias = $"turn{turn}";
         var file = Path.Combine(own.Nodes.Node(1).Data, "mm2.properties");
@@ -155,7 +155,7 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
     });
 
     /// <returns>For each record, the seconds from its sending to the source until a consumer of the mirror has it; ascending.</returns>
-    private async Task<List<double>> DelaysAsync()
+    private async Task<List<double>> MeasureDelaysAsync()
     {
         const int perSecond = 50;
         const int warmUpSeconds = 3;

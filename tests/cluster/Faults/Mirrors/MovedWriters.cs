@@ -27,7 +27,7 @@ internal sealed class MovedWriters : IAsyncDisposable
         _native = new LoadWriter(settings);
         _java = JavaProgram.Client(
             "write", settings.Bootstrap, settings.Topic, $"{settings.Histories.Count}", $"{writer}", $"{(long)pause.TotalMilliseconds}");
-        _listening = Task.Factory.StartNew(() => Listen(writer), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        _listening = Task.Factory.StartNew(() => RecordJavaAcknowledgements(writer), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         _writing = Task.Run(() => WriteAsync(writer + 1, pause));
     }
 
@@ -50,7 +50,7 @@ internal sealed class MovedWriters : IAsyncDisposable
         _stopping.Dispose();
     }
 
-    private void Listen(int writer)
+    private void RecordJavaAcknowledgements(int writer)
     {
         foreach (var words in _java.Results())
         {

@@ -14,7 +14,7 @@ internal sealed class MovingCampaign(FaultsOptions options, Site source, Site ow
 
     private readonly Random _random = new(options.Seed);
     private readonly PartitionHistory[] _histories = [.. Enumerable.Range(0, options.Partitions).Select(number => new PartitionHistory(number))];
-    private readonly List<string> _accusations = [];
+    private readonly List<string> _reportedViolations = [];
     private MovedCopier[] _copiers = [];
     private int _kills;
 
@@ -23,9 +23,9 @@ internal sealed class MovingCampaign(FaultsOptions options, Site source, Site ow
     /// <returns>What was lost, duplicated or otherwise wrong.</returns>
     public async Task<IReadOnlyList<string>> RunAsync()
     {
-        await using var java = Copier("java", (topics, ledger) => new JavaCopier(topics, ledger));
-        await using var native = Copier("librdkafka", (topics, ledger) => new NativeCopier(topics, 1, new Random(options.Seed), ledger));
-        await using var milena = Copier("milena", (topics, ledger) =>
+        await using var java = CreateCopier("java", (topics, ledger) => new JavaCopier(topics, ledger));
+        await using var native = CreateCopier("librdkafka", (topics, ledger) => new NativeCopier(topics, 1, new Random(options.Seed), ledger));
+        await using var milena = CreateCopier("milena", (topics, ledger) =>
             new TransactionCopier(topics, 2, new Random(options.Seed), ledger, ReportViolation) { Pause = TimeSpan.FromMilliseconds(300) });
         _copiers = [java, native, milena];
         _random.Shuffle(_copiers);
@@ -35,7 +35,7 @@ internal sealed class MovingCampaign(FaultsOptions options, Site source, Site ow
         }
 
         await MoveInAsync();
-        await using (var writers = Writers(own))
+        await using (var writers = StartWriters(own))
         {
             await AwaitCommitsAsync();
             own.Command(print, "back", Load);
@@ -52,7 +52,7 @@ internal sealed class MovingCampaign(FaultsOptions options, Site source, Site ow
     /// <summary>The copiers move one at a time, and then read a topic that is still mirrored. Its writers move last.</summary>
     private async Task MoveInAsync()
     {
-        await using var writers = Writers(source);
+        await using var writers = StartWriters(source);
         Array.ForEach(_copiers, copier => copier.Start(source));
         await AwaitCommitsAsync();
         await own.StartMirrorAsync(source, Topics, print, "--groups", "*");
@@ -93,7 +93,7 @@ internal sealed class MovingCampaign(FaultsOptions options, Site source, Site ow
         }
 
         print("all have moved back");
-        await using var writers = Writers(source);
+        await using var writers = StartWriters(source);
         await AwaitCommitsAsync();
         await writers.StopAsync();
     }
@@ -127,7 +127,7 @@ internal sealed class MovingCampaign(FaultsOptions options, Site source, Site ow
         }
 
         print($"{_histories.Sum(history => history.AcknowledgedCount)} records acknowledged, {_kills} nodes killed");
-        return [.. _accusations, .. violations.Select(violation => $"{violation}")];
+        return [.. _reportedViolations, .. violations.Select(violation => $"{violation}")];
     }
 
     private static List<ReplicaLog> ReplicasOf(Site site, int partition) =>
@@ -162,12 +162,12 @@ internal sealed class MovingCampaign(FaultsOptions options, Site source, Site ow
 
     private Task AwaitCommitsAsync() => Task.WhenAll(_copiers.Select(copier => copier.AwaitCommitsAsync()));
 
-    private MovedCopier Copier(string client, Func<CopyTopics, TransactionLedger, ICopier> create) =>
+    private MovedCopier CreateCopier(string client, Func<CopyTopics, TransactionLedger, ICopier> create) =>
         new(client, Load, options.Partitions, () => clock.Elapsed, create);
 
-    private MovedWriters Writers(Site site) =>
+    private MovedWriters StartWriters(Site site) =>
         new(new LoadSettings(
             site.Bootstrap, Load, -1, MovedWriters.Count, options.Rate, options.ValueBytes, _histories, clock, print, _ => { }, null));
 
-    private void ReportViolation(ViolationKind kind, string what) => _accusations.Add($"{kind}: {what}");
+    private void ReportViolation(ViolationKind kind, string what) => _reportedViolations.Add($"{kind}: {what}");
 }

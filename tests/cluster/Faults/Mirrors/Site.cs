@@ -113,8 +113,8 @@ internal sealed class Site : IAsyncDisposable
         await Wait.UntilAsync(
             async () =>
             {
-                there = await other.RangesAsync(topic);
-                here = await RangesAsync(topic);
+                there = await other.DescribeOffsetRangesAsync(topic);
+                here = await DescribeOffsetRangesAsync(topic);
                 return there == here;
             },
             () => $"{topic} has the offsets {there} of the {other.Name}; the {Name} has {here}");
@@ -177,6 +177,6 @@ internal sealed class Site : IAsyncDisposable
     private string? TryCommand(string verb, string[] arguments) =>
         Shell.TryRun(NodeProcess.Program, ["mirror", verb, Mirror, .. arguments, "--server", Bootstrap]);
 
-    private async Task<string> RangesAsync(string topic) => string.Join(
+    private async Task<string> DescribeOffsetRangesAsync(string topic) => string.Join(
         ", ", (await OffsetsAsync(topic, OffsetSpec.Earliest)).Zip(await OffsetsAsync(topic, OffsetSpec.Latest), (start, end) => $"{start}-{end}"));
 }

@@ -15,7 +15,7 @@ public sealed class NodeNetwork : IDisposable
     /// <summary>Where the clients are, among the nodes' ids.</summary>
     public const int Clients = 0;
 
-    private const string Nobody = "02:00:00:00:00:01";
+    private const string UnusedMacAddress = "02:00:00:00:00:01";
     private const string NodesInterface = "eth0";
     private const int ClientsHost = 254;
 
@@ -68,7 +68,7 @@ public sealed class NodeNetwork : IDisposable
     /// <summary>What <paramref name="from"/> sends to <paramref name="to"/> is lost from now on.</summary>
     public void Cut(int from, int to)
     {
-        Neighbour("replace", from, to, "lladdr", Nobody, "nud", "permanent");
+        ChangeNeighbourEntry("replace", from, to, "lladdr", UnusedMacAddress, "nud", "permanent");
         _cut.Add((from, to));
     }
 
@@ -92,7 +92,7 @@ public sealed class NodeNetwork : IDisposable
     {
         foreach (var (from, to) in _cut)
         {
-            Neighbour("del", from, to);
+            ChangeNeighbourEntry("del", from, to);
         }
 
         foreach (var id in _slow)
@@ -138,7 +138,7 @@ public sealed class NodeNetwork : IDisposable
         Shell.Run("ip", "-n", Namespace(id), "link", "set", "lo", "up");
     }
 
-    private void Neighbour(string verb, int from, int to, params string[] more)
+    private void ChangeNeighbourEntry(string verb, int from, int to, params string[] more)
     {
         string[] place = from == Clients ? [] : ["-n", Namespace(from)];
         Shell.Run("ip", [.. place, "neigh", verb, HostOf(to), .. more, "dev", from == Clients ? Bridge : NodesInterface]);

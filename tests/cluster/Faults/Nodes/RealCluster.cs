@@ -95,11 +95,11 @@ public sealed class RealCluster : IDisposable
     }
 
     /// <param name="id">A node's id, from 1.</param>
-    public void Start(int id) => Node(id).Start(ArgumentsOf(id));
+    public void Start(int id) => Node(id).Start(BuildNodeArguments(id));
 
     /// <summary>Starts a node, and ends it after some time, whether it takes clients by then or not.</summary>
     /// <param name="inOrder">SIGTERM; else SIGKILL.</param>
-    public void StartAndEnd(int id, TimeSpan after, bool inOrder) => Node(id).StartAndEnd(after, inOrder ? "TERM" : "KILL", ArgumentsOf(id));
+    public void StartAndEnd(int id, TimeSpan after, bool inOrder) => Node(id).StartAndEnd(after, inOrder ? "TERM" : "KILL", BuildNodeArguments(id));
 
     public NodeProcess Node(int id) => _nodes[id - 1];
 
@@ -197,7 +197,7 @@ public sealed class RealCluster : IDisposable
 
     /// <summary>The topic's partitions, in order, as some node that responds sees them.</summary>
     public List<MetadataResponse.MetadataResponsePartition> Describe(string topic) =>
-        InOrder(
+        SortPartitions(
             Client.RequestAny<MetadataResponse>(
                 ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = topic }], AllowAutoTopicCreation = false }));
 
@@ -319,12 +319,12 @@ public sealed class RealCluster : IDisposable
     /// <exception cref="TimeoutException">Some do not arrive.</exception>
     public void MoveLogs(int id)
     {
-        var before = Layout(id);
+        var before = ListReplicaLocations(id);
         var left = before;
         Wait.Until(
             () =>
             {
-                left = [.. Layout(id).Intersect(before)];
+                left = [.. ListReplicaLocations(id).Intersect(before)];
                 return left.Count == 0 || !TryMove();
             },
             Timeout,
@@ -360,7 +360,7 @@ public sealed class RealCluster : IDisposable
             return (false, Node(id).IsRunning ? "no response" : "it does not run");
         }
 
-        var partitions = InOrder(response);
+        var partitions = SortPartitions(response);
         var leaders = partitions.Select(
             partition => $"{partition.PartitionIndex}: leader {partition.LeaderId} in epoch {partition.LeaderEpoch}, isr {string.Join(',', partition.IsrNodes.Order())}");
         var areAllInSync = partitions.Count > 0 && partitions.TrueForAll(IsInSync);
@@ -381,11 +381,11 @@ public sealed class RealCluster : IDisposable
     private static bool IsControllerUnavailable(ErrorCode error) =>
         error is ErrorCode.NotController or ErrorCode.RequestTimedOut;
 
-    private static List<MetadataResponse.MetadataResponsePartition> InOrder(MetadataResponse response) =>
+    private static List<MetadataResponse.MetadataResponsePartition> SortPartitions(MetadataResponse response) =>
         [.. response.Topics[0].Partitions.OrderBy(partition => partition.PartitionIndex)];
 
     /// <returns>In which log directory each replica of a node lies; nothing where the node does not respond.</returns>
-    private List<(string Directory, string Topic, int Partition)> Layout(int id)
+    private List<(string Directory, string Topic, int Partition)> ListReplicaLocations(int id)
     {
         var request = new DescribeLogDirsRequest { Topics = null };
         var response = Client.TryRequest<DescribeLogDirsResponse>(id, ApiKey.DescribeLogDirs, 4, request);
@@ -399,7 +399,7 @@ public sealed class RealCluster : IDisposable
         ];
     }
 
-    private string[] ArgumentsOf(int id)
+    private string[] BuildNodeArguments(int id)
     {
         List<string> arguments =
         [

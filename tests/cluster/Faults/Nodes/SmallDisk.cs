@@ -27,7 +27,7 @@ public sealed class SmallDisk : IDisposable
     {
         try
         {
-            Take(leaveKilobytes);
+            WriteFillerFile(leaveKilobytes);
         }
         catch (IOException error) when (error.HResult == NoSpaceLeft)
         {
@@ -35,7 +35,7 @@ public sealed class SmallDisk : IDisposable
         }
     }
 
-    private void Take(int leaveKilobytes)
+    private void WriteFillerFile(int leaveKilobytes)
     {
         var free = new DriveInfo(Folder).AvailableFreeSpace - ((long)leaveKilobytes << 10);
         using var file = File.Create(_filler);

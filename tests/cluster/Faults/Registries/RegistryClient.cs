@@ -72,7 +72,7 @@ internal sealed class RegistryClient : IDisposable
         for (var own = 0; !_thread.IsStopping; _thread.Pause(BetweenSchemas))
         {
             var number = _next();
-            Register($"load-{number % Subjects}", $"Schema{number}");
+            TryRegisterSchema($"load-{number % Subjects}", $"Schema{number}");
             if (_random.Next(DeletedOneIn) != 0)
             {
                 continue;
@@ -80,22 +80,22 @@ internal sealed class RegistryClient : IDisposable
 
             var schemaName = $"{_ownSubject.Replace('-', '_')}_{own}";
             own++;
-            if (Register(_ownSubject, schemaName))
+            if (TryRegisterSchema(_ownSubject, schemaName))
             {
                 _delete(_ownSubject);
                 // An earlier try may have deleted it and lost its response.
-                if (Send(HttpMethod.Delete, $"/subjects/{_ownSubject}", null, HttpStatusCode.NotFound))
+                if (TrySend(HttpMethod.Delete, $"/subjects/{_ownSubject}", null, HttpStatusCode.NotFound))
                 {
-                    Send(HttpMethod.Delete, $"/subjects/{_ownSubject}?permanent=true", null, HttpStatusCode.NotFound);
+                    TrySend(HttpMethod.Delete, $"/subjects/{_ownSubject}?permanent=true", null, HttpStatusCode.NotFound);
                 }
             }
         }
     }
 
-    private bool Register(string subject, string name)
+    private bool TryRegisterSchema(string subject, string name)
     {
         var schema = $$"""{"type":"record","name":"{{name}}","fields":[]}""";
-        return Send(
+        return TrySend(
             HttpMethod.Post,
             $"/subjects/{subject}/versions",
             new JsonObject { ["schema"] = schema },
@@ -104,7 +104,7 @@ internal sealed class RegistryClient : IDisposable
     }
 
     /// <returns>False where the client stops before any registry has responded.</returns>
-    private bool Send(HttpMethod method, string path, JsonObject? body, HttpStatusCode? alsoFine, Action<JsonNode>? take = null)
+    private bool TrySend(HttpMethod method, string path, JsonObject? body, HttpStatusCode? alsoFine, Action<JsonNode>? take = null)
     {
         for (; !_thread.IsStopping; _thread.Pause(BetweenTries))
         {

@@ -42,7 +42,7 @@ public sealed class RegistryLoad(RealCluster cluster, int seed, Action<Violation
             return;
         }
 
-        Wait.Until(AllowAll, StartTimeout, () => "a schema registry takes changes");
+        Wait.Until(TryDisableCompatibilityChecks, StartTimeout, () => "a schema registry takes changes");
         _clients.AddRange(Enumerable.Range(1, Clients).Select(number => new RegistryClient(
             cluster, _http, number, seed + number, () => Interlocked.Increment(ref _lastNumber) / 2, Acknowledge, _ledger.Delete,
             what => reportViolation(ViolationKind.SchemaLost, what))));
@@ -63,7 +63,7 @@ public sealed class RegistryLoad(RealCluster cluster, int seed, Action<Violation
             Wait.TryUntil(
                 () =>
                 {
-                    wrong = Inspect(id);
+                    wrong = FindViolations(id);
                     return wrong.Count == 0;
                 },
                 CheckTimeout);
@@ -83,11 +83,11 @@ public sealed class RegistryLoad(RealCluster cluster, int seed, Action<Violation
     }
 
     /// <summary>Schemas are there to be counted, not to be compatible.</summary>
-    private bool AllowAll()
+    private bool TryDisableCompatibilityChecks()
     {
         using var request = new HttpRequestMessage(HttpMethod.Put, cluster.RegistryOf(cluster.Ids[0]) + "/config");
         request.Content = new StringContent("""{"compatibility":"NONE"}""", mediaType: new("application/json"));
-        return Ask(request) is not null;
+        return TrySend(request) is not null;
     }
 
     private void Acknowledge(string subject, string schema, int id)
@@ -98,11 +98,11 @@ public sealed class RegistryLoad(RealCluster cluster, int seed, Action<Violation
         }
     }
 
-    private List<(ViolationKind Kind, string What)> Inspect(int id)
+    private List<(ViolationKind Kind, string What)> FindViolations(int id)
     {
         var registered = _ledger.Registered().Where(entry => !IsDeleted(entry.Subject)).ToList();
         using var request = new HttpRequestMessage(HttpMethod.Get, cluster.RegistryOf(id) + "/schemas?deleted=true");
-        if (Ask(request) is not { } listed)
+        if (TrySend(request) is not { } listed)
         {
             return [(ViolationKind.Unavailable, "it does not answer")];
         }
@@ -120,7 +120,7 @@ public sealed class RegistryLoad(RealCluster cluster, int seed, Action<Violation
     }
 
     /// <returns>Null where the registry does not do as it is asked.</returns>
-    private JsonNode? Ask(HttpRequestMessage request)
+    private JsonNode? TrySend(HttpRequestMessage request)
     {
         try
         {

@@ -27,7 +27,7 @@ internal sealed class PartitionClient(ClusterClient client, string topic, Guid t
             batch.Add(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), null, value.ToBytes(Value.Size));
         }
 
-        var response = client.TryRequest<ProduceResponse>(Leader(), ApiKey.Produce, ProduceVersion, new ProduceRequest
+        var response = client.TryRequest<ProduceResponse>(FindLeader(), ApiKey.Produce, ProduceVersion, new ProduceRequest
         {
             Acks = -1,
             TimeoutMs = TimeoutMs,
@@ -40,7 +40,7 @@ internal sealed class PartitionClient(ClusterClient client, string topic, Guid t
     /// <returns>Null where there is no leader that responds.</returns>
     public IReadOnlyList<Placed>? Read()
     {
-        var leader = Leader();
+        var leader = FindLeader();
         var response = client.TryRequest<ListOffsetsResponse>(leader, ApiKey.ListOffsets, 7, new ListOffsetsRequest
         {
             ReplicaId = -1,
@@ -72,7 +72,7 @@ internal sealed class PartitionClient(ClusterClient client, string topic, Guid t
     }
 
     /// <returns>Whether it is acknowledged.</returns>
-    public bool DeleteRecords(long before) => client.TryRequest<DeleteRecordsResponse>(Leader(), ApiKey.DeleteRecords, 2, new DeleteRecordsRequest
+    public bool DeleteRecords(long before) => client.TryRequest<DeleteRecordsResponse>(FindLeader(), ApiKey.DeleteRecords, 2, new DeleteRecordsRequest
     {
         TimeoutMs = TimeoutMs,
         Topics = [new() { Name = topic, Partitions = [new() { Offset = before }] }],
@@ -84,7 +84,7 @@ internal sealed class PartitionClient(ClusterClient client, string topic, Guid t
         Topics = [new() { TopicId = topicId, Partitions = [new() { FetchOffset = offset, PartitionMaxBytes = MaxBytes }] }],
     })?.Responses[0].Partitions[0];
 
-    private int Leader()
+    private int FindLeader()
     {
         var topics = client.RequestAny<MetadataResponse>(
             ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = topic }], AllowAutoTopicCreation = false }).Topics;

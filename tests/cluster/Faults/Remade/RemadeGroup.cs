@@ -23,14 +23,14 @@ internal sealed class RemadeGroup(ClusterClient client, string name, string topi
     public void Commit()
     {
         var offset = ++_next;
-        Change(offset, coordinator => client.TryRequest<OffsetCommitResponse>(coordinator, ApiKey.OffsetCommit, 8, new OffsetCommitRequest
+        SendAndRecordChange(offset, coordinator => client.TryRequest<OffsetCommitResponse>(coordinator, ApiKey.OffsetCommit, 8, new OffsetCommitRequest
         {
             GroupId = name,
             Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = Partition, CommittedOffset = offset }] }],
         })?.Topics[0].Partitions[0].ErrorCode == ErrorCode.None);
     }
 
-    public void Delete() => Change(CommitLedger.Nothing, coordinator =>
+    public void Delete() => SendAndRecordChange(CommitLedger.Nothing, coordinator =>
         client.TryRequest<DeleteGroupsResponse>(
             coordinator,
             ApiKey.DeleteGroups,
@@ -42,7 +42,7 @@ internal sealed class RemadeGroup(ClusterClient client, string name, string topi
     public bool Check()
     {
         var asked = clock.Elapsed;
-        var response = client.TryRequest<OffsetFetchResponse>(Coordinator(), ApiKey.OffsetFetch, 7, new OffsetFetchRequest
+        var response = client.TryRequest<OffsetFetchResponse>(FindCoordinator(), ApiKey.OffsetFetch, 7, new OffsetFetchRequest
         {
             GroupId = name,
             Topics = [new() { Name = topic, PartitionIndexes = [Partition] }],
@@ -56,9 +56,9 @@ internal sealed class RemadeGroup(ClusterClient client, string name, string topi
         return true;
     }
 
-    private void Change(long offset, Func<int, bool> ask)
+    private void SendAndRecordChange(long offset, Func<int, bool> ask)
     {
-        var coordinator = Coordinator();
+        var coordinator = FindCoordinator();
         var sent = clock.Elapsed;
         Ledger.Try(Partition, offset);
         if (ask(coordinator))
@@ -68,6 +68,6 @@ internal sealed class RemadeGroup(ClusterClient client, string name, string topi
     }
 
     /// <returns>-1 where it is not known.</returns>
-    private int Coordinator() =>
+    private int FindCoordinator() =>
         client.RequestAny<FindCoordinatorResponse>(ApiKey.FindCoordinator, 3, new FindCoordinatorRequest { Key = name }).NodeId;
 }

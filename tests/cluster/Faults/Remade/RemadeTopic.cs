@@ -55,7 +55,7 @@ internal sealed class RemadeTopic(RealCluster cluster, string name, int minInSyn
         Wait.Until(
             () =>
             {
-                _id = IdNow();
+                _id = FetchTopicId();
                 return _id != former && _id != Guid.Empty;
             },
             Timeout,
@@ -133,7 +133,7 @@ internal sealed class RemadeTopic(RealCluster cluster, string name, int minInSyn
         }
     }
 
-    private Guid IdNow() =>
+    private Guid FetchTopicId() =>
         cluster.Client.RequestAny<MetadataResponse>(
             ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = name }], AllowAutoTopicCreation = false }).Topics[0].TopicId;
 }

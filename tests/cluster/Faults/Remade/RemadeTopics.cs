@@ -20,7 +20,7 @@ public sealed class RemadeTopics
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(30);
 
     private readonly RealCluster _cluster;
-    private readonly Action<ViolationKind, string> _accuse;
+    private readonly Action<ViolationKind, string> _reportViolation;
     private readonly List<RemadeTopic> _topics;
     private readonly List<RemadeTopic> _strict;
     private int _next;
@@ -30,7 +30,7 @@ public sealed class RemadeTopics
     public RemadeTopics(RealCluster cluster, Stopwatch clock, Random random, Action<ViolationKind, string> reportViolation)
     {
         _cluster = cluster;
-        _accuse = reportViolation;
+        _reportViolation = reportViolation;
         _topics = [.. Enumerable.Range(0, Count).Select(index => Topic("remade", index, minInSync: 2))];
         _strict = [.. Enumerable.Range(0, StrictCount).Select(index => Topic("strict", index, RealCluster.Replicas))];
         Parallel.ForEach(All, topic => topic.Remake());
@@ -61,7 +61,7 @@ public sealed class RemadeTopics
             ReadTimeout);
         if (!areAllReadable)
         {
-            _accuse(ViolationKind.Unavailable, $"not all that was acknowledged can be read within {ReadTimeout.TotalSeconds} s of {string.Join(", ", missing.Select(topic => topic.Name))}");
+            _reportViolation(ViolationKind.Unavailable, $"not all that was acknowledged can be read within {ReadTimeout.TotalSeconds} s of {string.Join(", ", missing.Select(topic => topic.Name))}");
         }
     }
 
@@ -77,7 +77,7 @@ public sealed class RemadeTopics
             var violations = topic.Check();
             foreach (var kind in violations.GroupBy(violation => violation.Kind))
             {
-                _accuse(kind.Key, $"{topic.Name}: {kind.First().Text}; {kind.Count()} such in all");
+                _reportViolation(kind.Key, $"{topic.Name}: {kind.First().Text}; {kind.Count()} such in all");
             }
 
             if (violations.Count > 0)

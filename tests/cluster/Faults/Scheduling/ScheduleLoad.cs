@@ -64,15 +64,15 @@ public sealed class ScheduleLoad : IDisposable
         _endWriting.Cancel();
         _writing.GetAwaiter().GetResult();
         Scene.Hold(TimeSpan.FromMilliseconds(MaxDelayMs));
-        Wait.TryUntil(() => !Find(Fate.Delivered, isDelivered: false).Any() || _reading.IsCompleted, Timeout);
+        Wait.TryUntil(() => !FindSchedules(Fate.Delivered, isDelivered: false).Any() || _reading.IsCompleted, Timeout);
         _endReading.Cancel();
         _reading.GetAwaiter().GetResult();
-        foreach (var value in Find(Fate.Delivered, isDelivered: false))
+        foreach (var value in FindSchedules(Fate.Delivered, isDelivered: false))
         {
             _report(ViolationKind.Lost, $"the schedule {value} was acknowledged, and is not delivered");
         }
 
-        foreach (var value in Find(Fate.Withdrawn, isDelivered: true))
+        foreach (var value in FindSchedules(Fate.Withdrawn, isDelivered: true))
         {
             _report(ViolationKind.Returned, $"the schedule {value} was replaced or cancelled before it was due, and is delivered");
         }
@@ -88,7 +88,7 @@ public sealed class ScheduleLoad : IDisposable
         _endReading.Dispose();
     }
 
-    private IEnumerable<string> Find(Fate fate, bool isDelivered) =>
+    private IEnumerable<string> FindSchedules(Fate fate, bool isDelivered) =>
         _sent.Where(sent => sent.Value.Fate == fate && _delivered.ContainsKey(sent.Key) == isDelivered).Select(sent => sent.Key);
 
     private async Task WriteAsync(int writer, Random random)
@@ -147,7 +147,7 @@ public sealed class ScheduleLoad : IDisposable
         {
             try
             {
-                Check(await consumer.NextAsync(_endReading.Token));
+                CheckDelivery(await consumer.NextAsync(_endReading.Token));
             }
             catch (Exception e) when (e is ClientException { IsRetriable: true } or OperationCanceledException)
             {
@@ -156,7 +156,7 @@ public sealed class ScheduleLoad : IDisposable
         }
     }
 
-    private void Check(ConsumedRecord<string, string> record)
+    private void CheckDelivery(ConsumedRecord<string, string> record)
     {
         var due = _sent[record.Value!].Due;
         MaxLateness = TimeSpan.FromTicks(Math.Max(MaxLateness.Ticks, (DateTimeOffset.UtcNow - due).Ticks));

@@ -142,7 +142,7 @@ internal sealed class NativeCopier(CopyTopics topics, int number, Random random,
 
             var offsets = _records.GroupBy(record => record.TopicPartition)
                 .Select(partition => new TopicPartitionOffset(partition.Key, partition.Max(record => record.Offset.Value) + 1));
-            var sending = Task.Run(() => Repeat(() => producer.SendOffsetsToTransaction(offsets, consumer.ConsumerGroupMetadata, CallTimeout)));
+            var sending = Task.Run(() => RetryWhileRetriable(() => producer.SendOffsetsToTransaction(offsets, consumer.ConsumerGroupMetadata, CallTimeout)));
             _isHanging = Task.WaitAny([sending], HangsAfter) < 0;
             if (_isHanging)
             {
@@ -152,7 +152,7 @@ internal sealed class NativeCopier(CopyTopics topics, int number, Random random,
             sending.GetAwaiter().GetResult();
             if (random.Next(Hundred) >= PercentAborted)
             {
-                Repeat(() => producer.CommitTransaction(CallTimeout));
+                RetryWhileRetriable(() => producer.CommitTransaction(CallTimeout));
                 ledger.End(id, isCommitted: true);
                 return;
             }
@@ -162,7 +162,7 @@ internal sealed class NativeCopier(CopyTopics topics, int number, Random random,
             // Among other reasons, because the group has given its partitions to other members.
         }
 
-        Repeat(() => producer.AbortTransaction(CallTimeout));
+        RetryWhileRetriable(() => producer.AbortTransaction(CallTimeout));
         ledger.End(id, isCommitted: false);
         foreach (var committed in consumer.Committed(consumer.Assignment, CallTimeout))
         {
@@ -171,7 +171,7 @@ internal sealed class NativeCopier(CopyTopics topics, int number, Random random,
     }
 
     /// <summary>What got no response in time is asked again: librdkafka goes on with the same request.</summary>
-    private static void Repeat(Action call)
+    private static void RetryWhileRetriable(Action call)
     {
         while (true)
         {

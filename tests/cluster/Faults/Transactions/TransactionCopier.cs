@@ -72,12 +72,12 @@ internal sealed class TransactionCopier(
             var id = ledger.Begin();
             try
             {
-                await FillAsync(producer, transaction, id, records, consumer);
+                await FillTransactionAsync(producer, transaction, id, records, consumer);
             }
             catch (ClientException)
             {
                 await AbortAsync(transaction, id);
-                await GoBackAsync(consumer);
+                await SeekToCommittedAsync(consumer);
                 continue;
             }
 
@@ -85,10 +85,10 @@ internal sealed class TransactionCopier(
             {
                 case < PercentAborted:
                     await AbortAsync(transaction, id);
-                    await GoBackAsync(consumer);
+                    await SeekToCommittedAsync(consumer);
                     break;
                 case < PercentAborted + PercentTakenOver:
-                    await BeTakenOverAsync(client, transaction, id);
+                    await CheckFencingAsync(client, transaction, id);
                     return;
                 default:
                     await CommitAsync(transaction, id);
@@ -97,7 +97,7 @@ internal sealed class TransactionCopier(
         }
     }
 
-    private async Task FillAsync(
+    private async Task FillTransactionAsync(
         Producer producer, Transaction transaction, long id, IReadOnlyList<ConsumedRecord<byte[], byte[]>> records, Consumer<byte[], byte[]> consumer)
     {
         foreach (var record in records)
@@ -143,7 +143,7 @@ internal sealed class TransactionCopier(
     }
 
     /// <summary>From the moment at which another producer has the transactional id, this one must not be able to commit.</summary>
-    private async Task BeTakenOverAsync(MilenaClient client, Transaction transaction, long id)
+    private async Task CheckFencingAsync(MilenaClient client, Transaction transaction, long id)
     {
         await using var successor = NewProducer(client);
         await using var first = await successor.BeginTransactionAsync();
@@ -160,7 +160,7 @@ internal sealed class TransactionCopier(
     }
 
     /// <summary>What was aborted is read again.</summary>
-    private static async Task GoBackAsync(Consumer<byte[], byte[]> consumer)
+    private static async Task SeekToCommittedAsync(Consumer<byte[], byte[]> consumer)
     {
         var assigned = consumer.Assignment;
         var committed = await consumer.CommittedAsync(assigned);

@@ -79,7 +79,7 @@ public sealed class TransactionLedger(Func<TimeSpan> clock)
             }
             else if (count != first.Record.Count)
             {
-                yield return new(ViolationKind.Torn, first.Partition, AtOf(transaction), $"{reader} was given {count} of the {first.Record.Count} records of transaction {transaction}, the first at offset {first.Offset}");
+                yield return new(ViolationKind.Torn, first.Partition, GetEndTime(transaction), $"{reader} was given {count} of the {first.Record.Count} records of transaction {transaction}, the first at offset {first.Offset}");
             }
         }
 
@@ -99,7 +99,7 @@ public sealed class TransactionLedger(Func<TimeSpan> clock)
             {
                 var first = seen[copy.Record.Offset];
                 yield return new(
-                    ViolationKind.Duplicated, copy.Partition, AtOf(copy.Record.Transaction),
+                    ViolationKind.Duplicated, copy.Partition, GetEndTime(copy.Record.Transaction),
                     $"{reader} was given two copies of offset {copy.Record.Offset} of partition {partition}: by transaction {first.Record.Transaction} at {first.Offset}, and by {copy.Record.Transaction} at {copy.Offset}");
             }
         }
@@ -108,7 +108,7 @@ public sealed class TransactionLedger(Func<TimeSpan> clock)
         if (ahead.Count > 0)
         {
             yield return new(
-                ViolationKind.Torn, partition, AtOf(ahead[0].Record.Transaction),
+                ViolationKind.Torn, partition, GetEndTime(ahead[0].Record.Transaction),
                 $"{reader} was given the copy of offset {ahead[0].Record.Offset} by transaction {ahead[0].Record.Transaction}, and the group's offset is {committed}; {ahead.Count} such in all");
         }
 
@@ -133,8 +133,8 @@ public sealed class TransactionLedger(Func<TimeSpan> clock)
     private IEnumerable<Violation> CheckOrder(string reader, IReadOnlyList<FoundCopy> copies) => copies.Zip(copies.Skip(1))
         .Where(pair => pair.Second.Record.Offset < pair.First.Record.Offset)
         .Select(pair => new Violation(
-            ViolationKind.Reordered, pair.Second.Partition, AtOf(pair.Second.Record.Transaction),
+            ViolationKind.Reordered, pair.Second.Partition, GetEndTime(pair.Second.Record.Transaction),
             $"{reader} was given the copy of offset {pair.Second.Record.Offset} of partition {pair.Second.Record.Partition} at {pair.Second.Offset}, after that of {pair.First.Record.Offset}"));
 
-    private TimeSpan AtOf(long transaction) => _ends.TryGetValue(transaction, out var end) ? end.At : TimeSpan.MaxValue;
+    private TimeSpan GetEndTime(long transaction) => _ends.TryGetValue(transaction, out var end) ? end.At : TimeSpan.MaxValue;
 }

@@ -20,7 +20,7 @@ public sealed class TransactionLoad : IDisposable
     private readonly ICopier[] _copiers;
     private readonly Task _copying;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly Action<ViolationKind, string> _accuse;
+    private readonly Action<ViolationKind, string> _reportViolation;
 
     /// <param name="source">The topic under load.</param>
     /// <param name="clock">Time since the campaign began.</param>
@@ -29,7 +29,7 @@ public sealed class TransactionLoad : IDisposable
         RealCluster cluster, string source, int partitions, int copiers, int seed, Func<TimeSpan> clock,
         Action<ViolationKind, string> reportViolation)
     {
-        _accuse = reportViolation;
+        _reportViolation = reportViolation;
         _topics = new CopyTopics(cluster.Bootstrap, source, $"{source}-committed", "copiers", partitions);
         _ledger = new TransactionLedger(clock);
         cluster.CreateTopic(_topics.Copy, partitions);
@@ -50,7 +50,7 @@ public sealed class TransactionLoad : IDisposable
         var goal = Committed + _copiers.Length;
         if (!Wait.TryUntil(() => Committed >= goal || _copying.IsFaulted, Timeout))
         {
-            _accuse(ViolationKind.Unavailable, $"no {_copiers.Length} transactions are committed within {Timeout.TotalSeconds} s");
+            _reportViolation(ViolationKind.Unavailable, $"no {_copiers.Length} transactions are committed within {Timeout.TotalSeconds} s");
         }
 
         ThrowIfFailed();
@@ -70,7 +70,7 @@ public sealed class TransactionLoad : IDisposable
 
     /// <summary>Both versions of the protocol take part, in one group.</summary>
     private ICopier NewCopier(int number, Random random) =>
-        number % 2 == 0 ? new NativeCopier(_topics, number, random, _ledger) : new TransactionCopier(_topics, number, random, _ledger, _accuse);
+        number % 2 == 0 ? new NativeCopier(_topics, number, random, _ledger) : new TransactionCopier(_topics, number, random, _ledger, _reportViolation);
 
     private async Task<IReadOnlyList<Violation>> FinishAsync(IReadOnlyList<long> last)
     {
@@ -83,7 +83,7 @@ public sealed class TransactionLoad : IDisposable
             Wait.TryUntil(
                 () =>
                 {
-                    offsets = OffsetsOf(client);
+                    offsets = FetchCommittedOffsets(client);
                     return HasAll(offsets) || _copying.IsFaulted;
                 },
                 Timeout);
@@ -93,7 +93,7 @@ public sealed class TransactionLoad : IDisposable
         await _stopping.CancelAsync();
         await _copying.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         ThrowIfFailed();
-        offsets = OffsetsOf(client);
+        offsets = FetchCommittedOffsets(client);
         List<Violation> violations = [];
         if (!HasAll(offsets))
         {
@@ -131,7 +131,7 @@ public sealed class TransactionLoad : IDisposable
     }
 
     /// <summary>What the group has committed, for each partition. Offsets of open transactions are waited for.</summary>
-    private List<long> OffsetsOf(MilenaClient client)
+    private List<long> FetchCommittedOffsets(MilenaClient client)
     {
         var committed = client.Admin.ListGroupOffsetsAsync(_topics.Group).GetAwaiter().GetResult();
         return

@@ -129,7 +129,7 @@ public sealed partial class AuthorizationTests
             foreach (var (client, expected)
                 in new[] { ("ANONYMOUS", error), ("nobody", error), ("right", Allowed), ("denied", error), ("administrator", Allowed) })
             {
-                var response = await JudgeAsync(Enum.Parse<ApiKey>(api), Principal.User(client));
+                var response = await GetAuthorizationOutcomeAsync(Enum.Parse<ApiKey>(api), Principal.User(client));
                 if (response != expected)
                 {
                     wrong.Add($"{api} as {client}: {response}, and not {expected}");
@@ -151,7 +151,7 @@ public sealed partial class AuthorizationTests
     }
 
     /// <returns>"allowed", "hidden", or the error that is about permissions.</returns>
-    private async Task<string> JudgeAsync(ApiKey key, Principal client)
+    private async Task<string> GetAuthorizationOutcomeAsync(ApiKey key, Principal client)
     {
         var (_, version, request) = Requests.Single(entry => entry.Key == key);
         var context = new RequestContext(
@@ -171,7 +171,7 @@ public sealed partial class AuthorizationTests
         var response = (await _broker.Dispatcher.DispatchAsync(context, request).AsTask().InTime())!;
         if (response is FetchCompressedResponse packed)
         {
-            response = Unpacked(packed);
+            response = DecompressFetchResponse(packed);
         }
 
         return response switch
@@ -180,7 +180,7 @@ public sealed partial class AuthorizationTests
             ListGroupsResponse => GetVisibility(Resource.Group(Group)),
             ListTransactionsResponse => GetVisibility(Resource.TransactionalId(Secret)),
             DescribeClusterResponse cluster => cluster.ClusterAuthorizedOperations == 0 ? Hidden : Allowed,
-            _ => ErrorsIn(response).Where(Errors.Contains).Select(error => $"{error}").FirstOrDefault(Allowed),
+            _ => ErrorsIn(response).Where(AuthorizationErrors.Contains).Select(error => $"{error}").FirstOrDefault(Allowed),
         };
 
         string GetVisibility(Resource resource) => context.Allows(Operation.Describe, resource) ? Allowed : Hidden;

@@ -114,7 +114,7 @@ public sealed partial class AuthorizationTests : IDisposable
                 Acks = -1, TopicData = [new() { Name = Secret, PartitionData = [new() { Records = new Records(Batches.Plain()) }] }]
             }),
         (ApiKey.Fetch, 12, new FetchRequest { ReplicaId = -1, MaxBytes = 1, Topics = [new() { Topic = Secret, Partitions = [new()] }] }),
-        (ApiKey.FetchCompressed, 0, Packed(new FetchRequest { MaxBytes = 1, Topics = [new() { Topic = Secret, Partitions = [new()] }] })),
+        (ApiKey.FetchCompressed, 0, WrapInCompressedFetch(new FetchRequest { MaxBytes = 1, Topics = [new() { Topic = Secret, Partitions = [new()] }] })),
         (ApiKey.AppendToKeys, 0,
             new AppendToKeysRequest { Appends = [new() { TopicId = LoneBroker.IdOf(Secret), Records = new Records(Batches.Plain()) }] }),
         (ApiKey.ReadKey, 0, new ReadKeyRequest { TopicId = LoneBroker.IdOf(Secret) }),
@@ -122,7 +122,7 @@ public sealed partial class AuthorizationTests : IDisposable
         (ApiKey.ListOffsets, 9,
             new ListOffsetsRequest { ReplicaId = -1, Topics = [new() { Name = Secret, Partitions = [new() { Timestamp = -1 }] }] }),
         (ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = Secret }] }),
-        (ApiKey.OffsetCommit, 9, Commit()),
+        (ApiKey.OffsetCommit, 9, CreateOffsetCommit()),
         (ApiKey.OffsetFetch, 9, new OffsetFetchRequest { Groups = [new() { GroupId = Group, Topics = null }] }),
         (ApiKey.FindCoordinator, 4, new FindCoordinatorRequest { CoordinatorKeys = [Group] }),
         (ApiKey.JoinGroup, 9, new JoinGroupRequest { GroupId = Group }),
@@ -201,10 +201,10 @@ public sealed partial class AuthorizationTests : IDisposable
     ];
 
     /// <summary>What a client may ask before it is known, and the two APIs for its own metrics.</summary>
-    private static readonly ApiKey[] OfEveryone =
+    private static readonly ApiKey[] UnrestrictedApis =
         [ApiKey.ApiVersions, ApiKey.SaslHandshake, ApiKey.SaslAuthenticate, ApiKey.GetTelemetrySubscriptions, ApiKey.PushTelemetry];
 
-    private static readonly ErrorCode[] Errors =
+    private static readonly ErrorCode[] AuthorizationErrors =
     [
         ErrorCode.TopicAuthorizationFailed, ErrorCode.GroupAuthorizationFailed, ErrorCode.ClusterAuthorizationFailed,
         ErrorCode.TransactionalIdAuthorizationFailed,
@@ -220,7 +220,7 @@ public sealed partial class AuthorizationTests : IDisposable
     [Fact]
     public void Every_api_but_those_of_all_clients_declares_the_permissions_that_Kafka_asks_for()
     {
-        var declared = _broker.Dispatcher.Handlers.Where(handler => !OfEveryone.Contains(handler.Key))
+        var declared = _broker.Dispatcher.Handlers.Where(handler => !UnrestrictedApis.Contains(handler.Key))
             .Select(handler =>
                 $"{handler.Key}: {string.Join(", ", handler.Permissions.Select(permission => $"{permission.Operation} {permission.Resource}"))}");
         Assert.Equal(Table.ReplaceLineEndings("\n").Split('\n').Order(StringComparer.Ordinal), declared.Order(StringComparer.Ordinal));
@@ -237,7 +237,7 @@ public sealed partial class AuthorizationTests : IDisposable
     [Fact]
     public async Task Every_api_asks_for_a_permission_that_it_declares_and_refuses_a_client_without_any()
     {
-        Assert.Equal(_broker.Dispatcher.Handlers.Select(handler => handler.Key).Except(OfEveryone).Order(),
+        Assert.Equal(_broker.Dispatcher.Handlers.Select(handler => handler.Key).Except(UnrestrictedApis).Order(),
             Requests.Select(request => request.Key).Order());
         _rules.Allows = (_, _) => false;
         foreach (var (key, version, request) in Requests)
@@ -392,7 +392,7 @@ public sealed partial class AuthorizationTests : IDisposable
         Assert.Equal(ErrorCode.NotCoordinator, await CommitAsync());
 
         async Task<ErrorCode> CommitAsync() =>
-            (await RequestAsync<OffsetCommitResponse>(ApiKey.OffsetCommit, 9, Commit())).Topics.Single().Partitions.Single().ErrorCode;
+            (await RequestAsync<OffsetCommitResponse>(ApiKey.OffsetCommit, 9, CreateOffsetCommit())).Topics.Single().Partitions.Single().ErrorCode;
     }
 
     [Fact]
@@ -463,7 +463,7 @@ public sealed partial class AuthorizationTests : IDisposable
     [Fact]
     public void Where_everything_is_allowed_a_request_allocates_nothing()
     {
-        var context = RequestOf(ApiKey.Produce, 12);
+        var context = CreateRequestContext(ApiKey.Produce, 12);
         context.Authorizer = AllowAllAuthorizer.Instance;
         Assert.Equal(ErrorCode.None, context.Check(Operation.Write, Resource.Topic(Open)));
         Assert.Equal(0, Allocation.Of(() =>
@@ -475,14 +475,14 @@ public sealed partial class AuthorizationTests : IDisposable
         }));
     }
 
-    private static OffsetCommitRequest Commit() =>
+    private static OffsetCommitRequest CreateOffsetCommit() =>
         new() { GroupId = Group, Topics = [new() { Name = Open, Partitions = [new() { CommittedOffset = 1 }] }] };
 
-    private static RequestContext RequestOf(ApiKey key, short version) =>
+    private static RequestContext CreateRequestContext(ApiKey key, short version) =>
         new(new ClientConnection("test", "PLAINTEXT", "10.0.0.1", default), (short)key, version, 1, null);
 
     private async Task<TResponse> RequestAsync<TResponse>(ApiKey key, short version, IRequestMessage request) =>
-        (TResponse)(await _broker.Dispatcher.DispatchAsync(RequestOf(key, version), request).AsTask().InTime())!;
+        (TResponse)(await _broker.Dispatcher.DispatchAsync(CreateRequestContext(key, version), request).AsTask().InTime())!;
 
     /// <summary>Whether a response has one of Kafka's codes for a missing permission, or tells nothing where Kafka has no code for it.</summary>
     private static bool IsRejection(IResponseMessage response) => response switch
@@ -490,11 +490,11 @@ public sealed partial class AuthorizationTests : IDisposable
         ListGroupsResponse groups => groups.Groups.Count == 0,
         ListTransactionsResponse transactions => transactions.TransactionStates.Count == 0,
         DescribeClusterResponse cluster => cluster.ClusterAuthorizedOperations == 0,
-        FetchCompressedResponse packed => HasError(Unpacked(packed)),
-        _ => HasError(response),
+        FetchCompressedResponse packed => HasAuthorizationError(DecompressFetchResponse(packed)),
+        _ => HasAuthorizationError(response),
     };
 
-    private static FetchCompressedRequest Packed(FetchRequest fetch)
+    private static FetchCompressedRequest WrapInCompressedFetch(FetchRequest fetch)
     {
         using var buffer = new MessageBuffer();
         var writer = new ProtocolWriter(buffer);
@@ -502,7 +502,7 @@ public sealed partial class AuthorizationTests : IDisposable
         return new FetchCompressedRequest { FetchVersion = 12, Fetch = buffer.ToArray() };
     }
 
-    private static FetchResponse Unpacked(FetchCompressedResponse packed)
+    private static FetchResponse DecompressFetchResponse(FetchCompressedResponse packed)
     {
         Assert.True(Compression.TryDecompress(CompressionCodec.Zstd, packed.Fetch.Span, 1 << 20, out var plain, out var reason), reason);
         using (plain)
@@ -513,12 +513,12 @@ public sealed partial class AuthorizationTests : IDisposable
         }
     }
 
-    private static bool HasError(object message) => message.GetType().GetProperties().Where(property => property.GetIndexParameters().Length == 0)
+    private static bool HasAuthorizationError(object message) => message.GetType().GetProperties().Where(property => property.GetIndexParameters().Length == 0)
         .Select(property => property.GetValue(message)).Any(value => value switch
     {
-        ErrorCode error => Errors.Contains(error),
+        ErrorCode error => AuthorizationErrors.Contains(error),
         string => false,
-        IEnumerable parts => parts.Cast<object>().Where(part => part.GetType().IsClass).Any(HasError),
+        IEnumerable parts => parts.Cast<object>().Where(part => part.GetType().IsClass).Any(HasAuthorizationError),
         _ => false,
     });
 

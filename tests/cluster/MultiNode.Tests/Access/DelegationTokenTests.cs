@@ -51,19 +51,19 @@ public sealed class DelegationTokenTests
         {
             var seen = await RequestAsync<MetadataResponse>(node, login, ApiKey.Metadata, new MetadataRequest { Topics = null });
             Assert.Equal(["orders"], seen.Topics.Select(topic => topic.Name));
-            Assert.Equal(ErrorCode.DelegationTokenRequestNotAllowed, (await CreateAsync(node, login, create)).ErrorCode);
+            Assert.Equal(ErrorCode.DelegationTokenRequestNotAllowed, (await CreateTokenAsync(node, login, create)).ErrorCode);
         }
 
-        await Assert.ThrowsAsync<LoginRefusedException>(() => CreateAsync(cluster[1], login with { Password = "wrong" }, create));
-        await Assert.ThrowsAsync<LoginRefusedException>(() => CreateAsync(cluster[1], login with { IsDelegationToken = false }, create));
-        await Assert.ThrowsAsync<LoginRefusedException>(() => CreateAsync(cluster[1], login with { ActAs = "User:broker" }, create));
+        await Assert.ThrowsAsync<LoginRefusedException>(() => CreateTokenAsync(cluster[1], login with { Password = "wrong" }, create));
+        await Assert.ThrowsAsync<LoginRefusedException>(() => CreateTokenAsync(cluster[1], login with { IsDelegationToken = false }, create));
+        await Assert.ThrowsAsync<LoginRefusedException>(() => CreateTokenAsync(cluster[1], login with { ActAs = "User:broker" }, create));
 
         Assert.Equal(token.Hmac.ToArray(), Assert.Single(await bob.Admin.DescribeDelegationTokensAsync()).Hmac.ToArray());
         Assert.Single(await admin.Admin.DescribeDelegationTokensAsync(["User:alice"]));
         Assert.Empty(await admin.Admin.DescribeDelegationTokensAsync(["User:carol"]));
         Assert.Empty(await carol.Admin.DescribeDelegationTokensAsync());
-        Assert.Equal(ErrorCode.DelegationTokenOwnerMismatch, await RejectionAsync(carol.Admin.ExpireDelegationTokenAsync(token.Hmac)));
-        Assert.Equal(ErrorCode.DelegationTokenNotFound, await RejectionAsync(alice.Admin.RenewDelegationTokenAsync(new byte[64])));
+        Assert.Equal(ErrorCode.DelegationTokenOwnerMismatch, await GetRejectionCodeAsync(carol.Admin.ExpireDelegationTokenAsync(token.Hmac)));
+        Assert.Equal(ErrorCode.DelegationTokenNotFound, await GetRejectionCodeAsync(alice.Admin.RenewDelegationTokenAsync(new byte[64])));
         Assert.InRange(await bob.Admin.RenewDelegationTokenAsync(token.Hmac, TimeSpan.FromHours(1)), token.Issued.AddHours(1), token.Expires);
 
         foreach (var (user, type, error) in new[]
@@ -73,12 +73,12 @@ public sealed class DelegationTokenTests
         })
         {
             var forAnother = new CreateDelegationTokenRequest { OwnerPrincipalType = type, OwnerPrincipalName = "sql", MaxLifetimeMs = 1 };
-            Assert.Equal(error, (await CreateAsync(cluster[2], UserOf(user), forAnother)).ErrorCode);
+            Assert.Equal(error, (await CreateTokenAsync(cluster[2], UserOf(user), forAnother)).ErrorCode);
         }
 
         await alice.Admin.ExpireDelegationTokenAsync(token.Hmac);
         await cluster[1].WhenAsync(image => image.Access.Tokens.IsEmpty);
-        await Assert.ThrowsAsync<LoginRefusedException>(() => CreateAsync(cluster[1], login, create));
+        await Assert.ThrowsAsync<LoginRefusedException>(() => CreateTokenAsync(cluster[1], login, create));
 
         MilenaClient ClientOf(SaslOptions sasl) =>
             MilenaClient.Connect(cluster.BootstrapServers, new ClientOptions { Security = new() { Sasl = sasl } });
@@ -86,9 +86,9 @@ public sealed class DelegationTokenTests
 
     private static SaslOptions UserOf(string name) => new() { Mechanism = "PLAIN", User = name, Password = "secret" };
 
-    private static async Task<ErrorCode> RejectionAsync(Task call) => (await Assert.ThrowsAsync<ClientException>(() => call)).Code;
+    private static async Task<ErrorCode> GetRejectionCodeAsync(Task call) => (await Assert.ThrowsAsync<ClientException>(() => call)).Code;
 
-    private static Task<CreateDelegationTokenResponse> CreateAsync(MilenaNode node, SaslOptions login, CreateDelegationTokenRequest request) =>
+    private static Task<CreateDelegationTokenResponse> CreateTokenAsync(MilenaNode node, SaslOptions login, CreateDelegationTokenRequest request) =>
         RequestAsync<CreateDelegationTokenResponse>(node, login, ApiKey.CreateDelegationToken, request);
 
     private static async Task<T> RequestAsync<T>(MilenaNode node, SaslOptions login, ApiKey key, IRequestMessage request)

@@ -273,9 +273,9 @@ public sealed partial class HttpAuthorizationTests
         await client.Admin.CreateTopicAsync("old");
         var rights = rows.Select(row => row[1]).Where(right => right.Contains(' ')).Distinct().ToList();
         await Task.WhenAll(
-            rights.SelectMany(right => new[] { With(right), Without(right) }).Concat([Nothing, Administrator])
+            rights.SelectMany(right => new[] { GetAllowedUser(right), GetDeniedUser(right) }).Concat([Nothing, Administrator])
                 .Select(user => client.Admin.SetScramPasswordAsync(user, "secret")));
-        await client.Admin.CreateAclsAsync(rights.SelectMany(RulesOf));
+        await client.Admin.CreateAclsAsync(rights.SelectMany(CreateAclRules));
         using var http = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false }) { Timeout = Wait.Timeout };
         var clusterId = (await client.Admin.DescribeClusterAsync()).Id!;
         Assert.Equal(
@@ -286,7 +286,7 @@ public sealed partial class HttpAuthorizationTests
 
         // Users without rights come first, because the later users delete the resources.
         var found = rows.ToDictionary(row => row, _ => new List<string>());
-        foreach (var userOf in new Func<string, string?>[] { _ => null, _ => Nothing, Without, With, _ => Administrator })
+        foreach (var userOf in new Func<string, string?>[] { _ => null, _ => Nothing, GetDeniedUser, GetAllowedUser, _ => Administrator })
         {
             foreach (var row in rows)
             {
@@ -352,12 +352,12 @@ public sealed partial class HttpAuthorizationTests
 
     private static void AssertNone(string what, IEnumerable<string> wrong) => Assert.True(!wrong.Any(), $"{what}:\n{string.Join('\n', wrong)}");
 
-    private static string With(string rights) => $"may {rights}";
+    private static string GetAllowedUser(string rights) => $"may {rights}";
 
-    private static string Without(string rights) => $"denied {rights}";
+    private static string GetDeniedUser(string rights) => $"denied {rights}";
 
     /// <summary>One user has these rights alone, and another one all but the last of them.</summary>
-    private static IEnumerable<AclRule> RulesOf(string rights)
+    private static IEnumerable<AclRule> CreateAclRules(string rights)
     {
         var operation = AclOperation.All;
         var type = AclResourceType.Any;
@@ -365,16 +365,16 @@ public sealed partial class HttpAuthorizationTests
         {
             operation = Enum.Parse<AclOperation>(right.Split(' ')[0]);
             type = Enum.Parse<AclResourceType>(right.Split(' ')[1]);
-            yield return new AclRule(type, NameOf(type), $"User:{With(rights)}", operation);
+            yield return new AclRule(type, NameOf(type), $"User:{GetAllowedUser(rights)}", operation);
         }
 
-        yield return new AclRule(type, NameOf(type), $"User:{Without(rights)}", operation, AclPermission.Deny);
+        yield return new AclRule(type, NameOf(type), $"User:{GetDeniedUser(rights)}", operation, AclPermission.Deny);
         foreach (var other in new[] { AclResourceType.Topic, AclResourceType.Group, AclResourceType.Cluster })
         {
             // A right on the whole cluster stands for that on a topic.
             if (type != AclResourceType.Topic || other != AclResourceType.Cluster)
             {
-                yield return new AclRule(other, NameOf(other), $"User:{Without(rights)}", AclOperation.All);
+                yield return new AclRule(other, NameOf(other), $"User:{GetDeniedUser(rights)}", AclOperation.All);
             }
         }
 

@@ -73,7 +73,7 @@ public sealed class HttpLoginTests
             foreach (var login
                 in new[] { null, "admin:wrong", "nothing:nothing's secret", $"user-{index}:user-{index}'s secret", "admin:admin's secret" })
             {
-                using var response = await RequestAsync(http, () => RequestOf(node, row, login));
+                using var response = await RequestAsync(http, () => CreateRequest(node, row, login));
                 statuses.Add((int)response.StatusCode);
                 if (row[0] != "console" && response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden)
                 {
@@ -94,19 +94,19 @@ public sealed class HttpLoginTests
 
         // A user that may describe connectors but not alter them does not see their passwords.
         const string stopped = """{"name":"copy","initial_state":"STOPPED","config":{"connector.class":"FileStreamSink","topics":"orders","file":"copy.txt","archive.password":"geheim"}}""";
-        Assert.Equal(HttpStatusCode.Created, Status(node, http, ["connect", "POST", "/connectors", stopped], "admin:admin's secret"));
+        Assert.Equal(HttpStatusCode.Created, GetStatus(node, http, ["connect", "POST", "/connectors", stopped], "admin:admin's secret"));
         foreach (var path in new[] { "/connectors/copy", "/connectors/copy/config", "/connectors?expand=info" })
         {
-            using var shown = await http.SendAsync(RequestOf(node, ["connect", "GET", path, ""], "admin:admin's secret"));
+            using var shown = await http.SendAsync(CreateRequest(node, ["connect", "GET", path, ""], "admin:admin's secret"));
             Assert.Contains("geheim", await shown.Content.ReadAsStringAsync(), StringComparison.Ordinal);
-            using var hidden = await http.SendAsync(RequestOf(node, ["connect", "GET", path, ""], "user-5:user-5's secret"));
+            using var hidden = await http.SendAsync(CreateRequest(node, ["connect", "GET", path, ""], "user-5:user-5's secret"));
             Assert.Contains("\"archive.password\":\"[hidden]\"", await hidden.Content.ReadAsStringAsync(), StringComparison.Ordinal);
         }
 
         // A password that was right a moment ago is forgotten with the credential.
         await client.Admin.SetScramPasswordAsync("admin", "another secret");
-        await cluster.WhenAsync(() => Status(node, http, rows[1], "admin:another secret") == HttpStatusCode.OK, () => "the new password counts");
-        Assert.Equal(HttpStatusCode.Unauthorized, Status(node, http, rows[1], "admin:admin's secret"));
+        await cluster.WhenAsync(() => GetStatus(node, http, rows[1], "admin:another secret") == HttpStatusCode.OK, () => "the new password counts");
+        Assert.Equal(HttpStatusCode.Unauthorized, GetStatus(node, http, rows[1], "admin:admin's secret"));
     }
 
     /// <summary>Asks again while the service says that it is still starting, which it does behind its listener.</summary>
@@ -160,11 +160,11 @@ public sealed class HttpLoginTests
         foreach (var partition in new[] { 0, 1 })
         {
             string[] row = ["rest", "POST", $"/topics/orders/partitions/{partition}", """{"records":[{"value":"MQ=="}]}"""];
-            Assert.Equal(HttpStatusCode.OK, Status(cluster[1], http, row, "alice:secret"));
-            Assert.Equal(HttpStatusCode.Forbidden, Status(cluster[1], http, row, "carol:secret"));
+            Assert.Equal(HttpStatusCode.OK, GetStatus(cluster[1], http, row, "alice:secret"));
+            Assert.Equal(HttpStatusCode.Forbidden, GetStatus(cluster[1], http, row, "carol:secret"));
             // The rule is for an address. The user's own one counts at both brokers, and not what a header says.
-            Assert.Equal(HttpStatusCode.OK, Status(cluster[1], elsewhere, row, "dave:secret"));
-            Assert.Equal(HttpStatusCode.Forbidden, Status(cluster[1], http, row, "dave:secret"));
+            Assert.Equal(HttpStatusCode.OK, GetStatus(cluster[1], elsewhere, row, "dave:secret"));
+            Assert.Equal(HttpStatusCode.Forbidden, GetStatus(cluster[1], http, row, "dave:secret"));
         }
     }
 
@@ -184,13 +184,13 @@ public sealed class HttpLoginTests
         return new NetworkStream(socket, ownsSocket: true);
     }
 
-    private static HttpStatusCode Status(MilenaNode node, HttpClient http, string[] row, string login)
+    private static HttpStatusCode GetStatus(MilenaNode node, HttpClient http, string[] row, string login)
     {
-        using var response = http.Send(RequestOf(node, row, login));
+        using var response = http.Send(CreateRequest(node, row, login));
         return response.StatusCode;
     }
 
-    private static HttpRequestMessage RequestOf(MilenaNode node, string[] row, string? login)
+    private static HttpRequestMessage CreateRequest(MilenaNode node, string[] row, string? login)
     {
         var address = row[0] switch
         {

@@ -39,7 +39,7 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     [InlineData("alice)(", "alice-päss", false)]
     public async Task A_user_logs_in_with_its_exact_name_and_its_password(string user, string password, bool isRight)
     {
-        Assert.Equal(isRight, await DirectoryWith().VerifyAsync(user, password));
+        Assert.Equal(isRight, await CreateDirectory().VerifyAsync(user, password));
         Assert.DoesNotContain(_logs.Messages, message => message.Contains("cannot check passwords", StringComparison.Ordinal));
     }
 
@@ -49,7 +49,7 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     [InlineData("ldap.search.mode=USERS", "ldap.user.memberof.attribute=seeAlso", "ldap.user.memberof.attribute.pattern=cn=(.*),ou=groups,.*")]
     public async Task Groups_are_read_page_by_page(params string[] settings)
     {
-        var directory = DirectoryWith(settings);
+        var directory = CreateDirectory(settings);
         Assert.Null(directory.Groups!.Of("alice"));
         Assert.True(await directory.Groups.ReadAsync(CancellationToken.None), string.Join('\n', _logs.Messages));
         Assert.Equal(["ops", "sales"], directory.Groups.Of("alice")!.Order(StringComparer.Ordinal));
@@ -65,7 +65,7 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     [InlineData("ldap.group.search.base=ou=none", "does not exist")]
     public async Task A_search_that_is_not_whole_leaves_the_groups_unknown(string setting, string reason)
     {
-        var groups = DirectoryWith(setting).Groups!;
+        var groups = CreateDirectory(setting).Groups!;
         Assert.False(await groups.ReadAsync(CancellationToken.None));
         Assert.Null(groups.Of("alice"));
         Assert.Contains(reason, string.Join('\n', _logs.Messages), StringComparison.Ordinal);
@@ -75,9 +75,9 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     public async Task A_server_with_tls_gets_a_password_only_if_it_is_trusted()
     {
         var url = $"ldap.java.naming.provider.url={ldap.TlsUrl}";
-        Assert.True(await DirectoryWith(url, $"ldap.ssl.truststore.location={ldap.Certificates.Authority}").VerifyAsync("bob", "bob-päss"));
+        Assert.True(await CreateDirectory(url, $"ldap.ssl.truststore.location={ldap.Certificates.Authority}").VerifyAsync("bob", "bob-päss"));
         using var others = new TestCertificates("Another CA");
-        Assert.False(await DirectoryWith(url, $"ldap.ssl.truststore.location={others.Authority}").VerifyAsync("bob", "bob-päss"));
+        Assert.False(await CreateDirectory(url, $"ldap.ssl.truststore.location={others.Authority}").VerifyAsync("bob", "bob-päss"));
         Assert.Contains("the server is not trusted", string.Join('\n', _logs.Messages), StringComparison.Ordinal);
     }
 
@@ -86,10 +86,10 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
-        var waiting = DirectoryWith($"ldap.java.naming.provider.url=ldap://{silent.LocalEndpoint}", "ldap.com.sun.jndi.ldap.read.timeout=300");
+        var waiting = CreateDirectory($"ldap.java.naming.provider.url=ldap://{silent.LocalEndpoint}", "ldap.com.sun.jndi.ldap.read.timeout=300");
         Assert.False(await waiting.VerifyAsync("bob", "bob-päss").AsTask().InTime());
         Assert.Contains("does not respond in time", string.Join('\n', _logs.Messages), StringComparison.Ordinal);
-        var second = DirectoryWith($"ldap.java.naming.provider.url=ldap://127.0.0.1:{FreePorts.One()} {ldap.Url}");
+        var second = CreateDirectory($"ldap.java.naming.provider.url=ldap://127.0.0.1:{FreePorts.One()} {ldap.Url}");
         Assert.True(await second.VerifyAsync("bob", "bob-päss"));
     }
 
@@ -97,7 +97,7 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     public async Task The_last_groups_count_for_a_while_when_the_directory_is_away()
     {
         using var own = new OpenLdap();
-        var groups = DirectoryWith($"ldap.java.naming.provider.url={own.Url}", "ldap.retry.timeout.ms=60000").Groups!;
+        var groups = CreateDirectory($"ldap.java.naming.provider.url={own.Url}", "ldap.retry.timeout.ms=60000").Groups!;
         Assert.True(await groups.ReadAsync(CancellationToken.None));
         own.Stop();
         Assert.False(await groups.ReadAsync(CancellationToken.None));
@@ -206,7 +206,7 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     public void A_setting_that_cannot_work_ends_the_start(string setting, string reason)
     {
         Skip.IfNot(OpenLdap.IsInstalled, Missing);
-        Assert.Contains(reason, Assert.Throws<StartupException>(() => DirectoryWith(setting)).Message, StringComparison.Ordinal);
+        Assert.Contains(reason, Assert.Throws<StartupException>(() => CreateDirectory(setting)).Message, StringComparison.Ordinal);
     }
 
     private static HttpStatusCode StatusOf(HttpClient http, Uri address, string login)
@@ -219,7 +219,7 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
 
     private static IEnumerable<string> Set(params string[] settings) => settings.SelectMany(setting => new[] { "--set", setting });
 
-    private LdapDirectory DirectoryWith(params string[] settings)
+    private LdapDirectory CreateDirectory(params string[] settings)
     {
         Skip.IfNot(OpenLdap.IsInstalled, Missing);
         var configuration = NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start", .. ldap.Arguments, .. Set(settings)]), []);

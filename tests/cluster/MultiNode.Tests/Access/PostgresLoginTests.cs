@@ -42,9 +42,9 @@ public sealed class PostgresLoginTests : IDisposable
         await node.WhenAsync(image => image.Access is { Users.Count: 2, Rules.Count: 2 });
 
         const string Scram = "Require Auth=ScramSHA256";
-        Assert.Equal("28P01", await RejectionAsync(node, $"Username=alice;Password=wrong;{Scram}"));
-        Assert.Equal("28P01", await RejectionAsync(node, $"Username=nobody;Password=secret;{Scram}"));
-        Assert.Equal("28000", await RejectionAsync(node, "Username=alice;Password=secret;SSL Mode=Disable"));
+        Assert.Equal("28P01", await GetLoginErrorAsync(node, $"Username=alice;Password=wrong;{Scram}"));
+        Assert.Equal("28P01", await GetLoginErrorAsync(node, $"Username=nobody;Password=secret;{Scram}"));
+        Assert.Equal("28000", await GetLoginErrorAsync(node, "Username=alice;Password=secret;SSL Mode=Disable"));
         await using var admin = await OpenAsync(node, $"Username=admin;Password=secret;{Scram}");
         foreach (var name in new[] { "orders", "wages", "hidden" })
         {
@@ -115,8 +115,8 @@ public sealed class PostgresLoginTests : IDisposable
         var file = _certificates.IssueFile("dave.pem", "CN=dave");
         var certificate = $"SSL Certificate={file};SSL Key={file}";
 
-        Assert.Equal("28P01", await RejectionAsync(node, $"Username=bearer:token;Password={signed}.AAAA"));
-        Assert.Equal("28P01", await RejectionAsync(node, $"Username=bob;Password=wrong;{certificate}"));
+        Assert.Equal("28P01", await GetLoginErrorAsync(node, $"Username=bearer:token;Password={signed}.AAAA"));
+        Assert.Equal("28P01", await GetLoginErrorAsync(node, $"Username=bob;Password=wrong;{certificate}"));
         await using var carol = await OpenAsync(node, $"Username=bearer:token;Password={token}");
         await using var dave = await OpenAsync(node, $"Username=dave;{certificate}");
         await using var bob = await OpenAsync(node, "Username=bob;Password=secret");
@@ -161,6 +161,6 @@ public sealed class PostgresLoginTests : IDisposable
         return connection;
     }
 
-    private async Task<string> RejectionAsync(MilenaNode node, string login) =>
+    private async Task<string> GetLoginErrorAsync(MilenaNode node, string login) =>
         (await Assert.ThrowsAsync<PostgresException>(() => OpenAsync(node, login))).SqlState;
 }

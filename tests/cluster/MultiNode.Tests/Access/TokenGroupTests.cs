@@ -71,21 +71,21 @@ public sealed class TokenGroupTests : IDisposable
 
         await using var client = MilenaClient.Connect(
             cluster.BootstrapServers,
-            new ClientOptions { Security = new() { Sasl = new() { Mechanism = "OAUTHBEARER", Token = _ => new(TokenOf(["/eu/sales"])) } } });
+            new ClientOptions { Security = new() { Sasl = new() { Mechanism = "OAUTHBEARER", Token = _ => new(CreateToken(["/eu/sales"])) } } });
         await client.Admin.DescribeTopicAsync("orders");
 
         HttpStatusCode Write(int partition, params string[] groups)
         {
             using var request = new HttpRequestMessage(
                 HttpMethod.Post, new Uri(cluster[1].AddressOf(RestModule.Port)!, $"/topics/orders/partitions/{partition}"));
-            request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", TokenOf(groups));
+            request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", CreateToken(groups));
             request.Content = new StringContent("""{"records":[{"value":"MQ=="}]}""", Encoding.UTF8, "application/vnd.kafka.binary.v2+json");
             using var response = http.Send(request);
             return response.StatusCode;
         }
     }
 
-    private string TokenOf(string[] groups)
+    private string CreateToken(string[] groups)
     {
         var claims = JsonSerializer.SerializeToUtf8Bytes(new { sub = "alice", exp = DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeSeconds(), groups });
         var signed = $"{Base64Url.EncodeToString("""{"alg":"ES256"}"""u8)}.{Base64Url.EncodeToString(claims)}";

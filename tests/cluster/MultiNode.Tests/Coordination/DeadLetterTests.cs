@@ -46,14 +46,14 @@ public sealed class DeadLetterTests : IAsyncLifetime
         _cluster.CreateTopic(1, "probe", 1);
         await _client.SendAsync(Jobs, "key", "bad", cancellation: Cancellation);
         await ReserveAsync(long.MaxValue / 4, ErrorCode.KafkaStorageError);
-        await using var consumer = Consumer();
+        await using var consumer = CreateConsumer();
         await RejectAsync(consumer, [await consumer.NextAsync(Cancellation)]);
 
         var again = await consumer.NextAsync(Cancellation);
         Assert.Equal(("bad", 2), (again.Value, again.DeliveryCount));
         await ReserveAsync(0, ErrorCode.None);
         await RejectAsync(consumer, [again]);
-        Assert.Equal(["bad"], await LettersAsync(1));
+        Assert.Equal(["bad"], await ReadDeadLettersAsync(1));
 
         Task ReserveAsync(long bytes, ErrorCode response)
         {
@@ -72,7 +72,7 @@ public sealed class DeadLetterTests : IAsyncLifetime
             await _client.SendAsync(Jobs, "key", value, cancellation: Cancellation);
         }
 
-        await using var consumer = Consumer();
+        await using var consumer = CreateConsumer();
         var records = new List<ConsumedRecord<string, string>>();
         while (records.Count < values.Length)
         {
@@ -86,7 +86,7 @@ public sealed class DeadLetterTests : IAsyncLifetime
         await RejectAsync(consumer, [again]);
         // The replica takes up its new limit a moment after the broker has.
         var fetching = RejectAllAsync();
-        Assert.Equal(values, await LettersAsync(3));
+        Assert.Equal(values, await ReadDeadLettersAsync(3));
         await _timeout.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => fetching);
 
@@ -105,12 +105,12 @@ public sealed class DeadLetterTests : IAsyncLifetime
         var value = new string('a', 2 << 20);
         await using var producer = _client.CreateProducer(new ProducerOptions { Compression = CompressionCodec.Zstd, MaxRequestBytes = 4 << 20 });
         await producer.SendAsync(Jobs, "key", value, Serdes.For<string>(), Serdes.For<string>(), cancellation: Cancellation);
-        await using var consumer = Consumer();
+        await using var consumer = CreateConsumer();
 
         await RejectAsync(consumer, [await consumer.NextAsync(Cancellation)]);
 
         Assert.DoesNotContain(_logs.Messages, message => message.Contains("that it gave up", StringComparison.Ordinal));
-        Assert.Equal([value], await LettersAsync(1));
+        Assert.Equal([value], await ReadDeadLettersAsync(1));
     }
 
     /// <remarks>A move to another directory closes the log that a reader has just looked up.</remarks>
@@ -118,7 +118,7 @@ public sealed class DeadLetterTests : IAsyncLifetime
     public async Task A_closed_log_is_not_taken_for_one_without_the_record()
     {
         await _client.SendAsync(Jobs, "key", "bad", cancellation: Cancellation);
-        await using var consumer = Consumer();
+        await using var consumer = CreateConsumer();
         var record = await consumer.NextAsync(Cancellation);
         _cluster[1].Replicas.Find(new TopicPartition(Jobs, 0))!.Log.Close();
         await RejectAsync(consumer, [record]);
@@ -127,7 +127,7 @@ public sealed class DeadLetterTests : IAsyncLifetime
 
     private Task SetAsync(ConfigResource resource, string name, string value) => _client.Admin.AlterConfigAsync(resource, name, value, Cancellation);
 
-    private ShareConsumer<string, string> Consumer() => _client.CreateShareConsumer<string, string>(
+    private ShareConsumer<string, string> CreateConsumer() => _client.CreateShareConsumer<string, string>(
         [Jobs], Jobs, new ShareConsumerOptions { AcceptsByItself = false, MaxWait = TimeSpan.FromMilliseconds(100) });
 
     private async Task RejectAsync(ShareConsumer<string, string> consumer, List<ConsumedRecord<string, string>> records)
@@ -136,7 +136,7 @@ public sealed class DeadLetterTests : IAsyncLifetime
         await consumer.CommitAsync(Cancellation);
     }
 
-    private async Task<List<string>> LettersAsync(int count)
+    private async Task<List<string>> ReadDeadLettersAsync(int count)
     {
         await using var reader = _client.CreateConsumer<string, string>([Queue], group: null);
         var values = new List<string>();

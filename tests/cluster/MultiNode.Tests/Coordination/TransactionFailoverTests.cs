@@ -84,14 +84,14 @@ public sealed class TransactionFailoverTests
                 try
                 {
                     // Nodes that were started again listen elsewhere.
-                    producer ??= Start(cluster.BootstrapServers);
+                    producer ??= StartProducer(cluster.BootstrapServers);
                     producer.BeginTransaction();
                     for (var partition = 0; partition < Partitions; partition++)
                     {
                         producer.Produce(new TopicPartition(Topic, partition), new Message<Null, int> { Value = number });
                     }
 
-                    Repeat(() => producer.CommitTransaction(Wait.Timeout));
+                    RetryWhileRetriable(() => producer.CommitTransaction(Wait.Timeout));
                     committed.Add(number);
                 }
                 catch (KafkaTxnRequiresAbortException) when (TryAbort(producer!))
@@ -116,7 +116,7 @@ public sealed class TransactionFailoverTests
     {
         try
         {
-            Repeat(() => producer.AbortTransaction(Wait.Timeout));
+            RetryWhileRetriable(() => producer.AbortTransaction(Wait.Timeout));
             return true;
         }
         catch (KafkaException)
@@ -126,13 +126,13 @@ public sealed class TransactionFailoverTests
         }
     }
 
-    private static IProducer<Null, int> Start(string servers)
+    private static IProducer<Null, int> StartProducer(string servers)
     {
         var config = new ProducerConfig { BootstrapServers = servers, TransactionalId = "payer", LingerMs = 0, ReconnectBackoffMaxMs = 200 };
         var producer = new ProducerBuilder<Null, int>(config).SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
         try
         {
-            Repeat(() => producer.InitTransactions(Wait.Timeout));
+            RetryWhileRetriable(() => producer.InitTransactions(Wait.Timeout));
             return producer;
         }
         catch
@@ -142,7 +142,7 @@ public sealed class TransactionFailoverTests
         }
     }
 
-    private static void Repeat(Action action)
+    private static void RetryWhileRetriable(Action action)
     {
         while (true)
         {
@@ -171,7 +171,7 @@ public sealed class TransactionFailoverTests
         }).Build();
         // It follows the last transaction, so that all before it have reached their partitions when it is read.
         var read = Enumerable.Range(0, Partitions).Select(_ => new List<int>()).ToList();
-        using (var last = Start(servers))
+        using (var last = StartProducer(servers))
         {
             last.BeginTransaction();
             for (var partition = 0; partition < Partitions; partition++)
@@ -179,7 +179,7 @@ public sealed class TransactionFailoverTests
                 last.Produce(new TopicPartition(Topic, partition), new Message<Null, int> { Value = -1 });
             }
 
-            Repeat(() => last.CommitTransaction(Wait.Timeout));
+            RetryWhileRetriable(() => last.CommitTransaction(Wait.Timeout));
         }
 
         consumer.Assign(Enumerable.Range(0, Partitions).Select(partition => new TopicPartitionOffset(Topic, partition, 0)));

@@ -21,15 +21,15 @@ public sealed class TransactionProtocolTests(TransactionTests.Nodes nodes) : ICl
         Assert.Equal(ErrorCode.None, Produce(producer, topic, version: 12, sequence: 0));
         var described = Describe(producer);
         Assert.Equal(("Ongoing", topic), (described.TransactionState, Assert.Single(described.Topics).Topic));
-        var committed = End(producer, commit: true);
+        var committed = EndTransaction(producer, commit: true);
         Assert.Equal((ErrorCode.None, producer.Id, producer.Epoch + 1), (committed.ErrorCode, committed.ProducerId, committed.ProducerEpoch));
         await nodes.Cluster.WhenAsync(() => Describe(producer).TransactionState == "CompleteCommit");
         // The response was lost, and the client asks again; a record of its last transaction comes late.
-        Assert.Equal((ErrorCode.None, committed.ProducerEpoch), (End(producer, commit: true).ErrorCode, End(producer, commit: true).ProducerEpoch));
+        Assert.Equal((ErrorCode.None, committed.ProducerEpoch), (EndTransaction(producer, commit: true).ErrorCode, EndTransaction(producer, commit: true).ProducerEpoch));
         Assert.Equal(ErrorCode.InvalidProducerEpoch, Produce(producer, topic, version: 12, sequence: 1));
         var next = producer with { Epoch = committed.ProducerEpoch };
         Assert.Equal(ErrorCode.None, Produce(next, topic, version: 12, sequence: 0));
-        Assert.Equal(ErrorCode.None, End(next, commit: false).ErrorCode);
+        Assert.Equal(ErrorCode.None, EndTransaction(next, commit: false).ErrorCode);
     }
 
     [Theory]
@@ -40,7 +40,7 @@ public sealed class TransactionProtocolTests(TransactionTests.Nodes nodes) : ICl
         var topic = nodes.Topic(partitions: 1);
         var producer = await InitiateAsync();
         Assert.Equal(expected, Produce(producer, topic, version, sequence: 0));
-        Assert.Equal(ErrorCode.None, Add(producer, topic));
+        Assert.Equal(ErrorCode.None, AddPartition(producer, topic));
         Assert.Equal(ErrorCode.None, Produce(producer, topic, version, sequence: 0));
     }
 
@@ -115,7 +115,7 @@ public sealed class TransactionProtocolTests(TransactionTests.Nodes nodes) : ICl
         }).Responses[0].PartitionResponses[0].ErrorCode;
     }
 
-    private ErrorCode Add(Producer producer, string topic) => nodes.Cluster.Ask<AddPartitionsToTxnResponse>(producer.Coordinator, ApiKey.AddPartitionsToTxn, 3, new AddPartitionsToTxnRequest
+    private ErrorCode AddPartition(Producer producer, string topic) => nodes.Cluster.Ask<AddPartitionsToTxnResponse>(producer.Coordinator, ApiKey.AddPartitionsToTxn, 3, new AddPartitionsToTxnRequest
     {
         V3AndBelowTransactionalId = producer.TransactionalId,
         V3AndBelowProducerId = producer.Id,
@@ -123,7 +123,7 @@ public sealed class TransactionProtocolTests(TransactionTests.Nodes nodes) : ICl
         V3AndBelowTopics = [new() { Name = topic, Partitions = [0] }],
     }).ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode;
 
-    private EndTxnResponse End(Producer producer, bool commit) => nodes.Cluster.Ask<EndTxnResponse>(producer.Coordinator, ApiKey.EndTxn, 5, new EndTxnRequest
+    private EndTxnResponse EndTransaction(Producer producer, bool commit) => nodes.Cluster.Ask<EndTxnResponse>(producer.Coordinator, ApiKey.EndTxn, 5, new EndTxnRequest
     {
         TransactionalId = producer.TransactionalId,
         ProducerId = producer.Id,

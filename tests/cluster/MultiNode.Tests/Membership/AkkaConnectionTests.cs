@@ -34,7 +34,7 @@ public sealed class AkkaConnectionTests
             var spinning = Enumerable.Range(0, 2 * Environment.ProcessorCount)
                 .Select(_ => Task.Factory.StartNew(() => Spin(busy.Token), TaskCreationOptions.LongRunning)).ToList();
             // Both systems of each pair connect to each other at the same time.
-            var heard = await Task.WhenAll(systems.Select((system, index) => Task.Run(() => HearsAsync(system, addresses[index ^ 1]))));
+            var heard = await Task.WhenAll(systems.Select((system, index) => Task.Run(() => CanReachAsync(system, addresses[index ^ 1]))));
             await Task.WhenAll(spinning);
             Assert.DoesNotContain(false, heard);
         }
@@ -60,7 +60,7 @@ public sealed class AkkaConnectionTests
         }
     }
 
-    private static async Task<bool> HearsAsync(ActorSystem system, Address other)
+    private static async Task<bool> CanReachAsync(ActorSystem system, Address other)
     {
         var began = Stopwatch.StartNew();
         while (began.Elapsed < Wait.Timeout)

@@ -57,7 +57,7 @@ public sealed class ClusterFormationTests
                         {
                             // Node 1 ignores this until it knows that node 3 has joined.
                             Cluster.Get(cluster[1].System).Down(address);
-                            return DeadBrokers.IsRejectedAsync(address, TimeProvider.System).Result;
+                            return DeadBrokers.IsConnectionRefusedAsync(address, TimeProvider.System).Result;
                         },
                         () => "the actor system of node 3 ends");
                 }

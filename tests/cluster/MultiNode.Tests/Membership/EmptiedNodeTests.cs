@@ -34,7 +34,7 @@ public sealed class EmptiedNodeTests
         Assert.Contains($"{Topic}-0", await logs.WhenLoggedAsync("accept the loss"), StringComparison.Ordinal);
         await cluster.WhenAsync(() => cluster.Describe(1, Topic).LeaderId == PartitionRegistration.NoLeader, () => "the partition has no leader");
 
-        Assert.Equal(ErrorCode.None, Elect(cluster));
+        Assert.Equal(ErrorCode.None, ElectUncleanLeader(cluster));
         await cluster.WhenAsync(() => cluster.Describe(3, Topic).LeaderId == 3, () => "3 leads the partition");
         Assert.True(cluster.Fetch(3, Topic).Records.IsEmpty);
         await cluster.UntilProducedAsync(3, Topic);
@@ -48,7 +48,7 @@ public sealed class EmptiedNodeTests
     public async Task Its_old_vote_does_not_make_it_safe_to_stop_another_voter()
     {
         await using var cluster = new InProcessCluster(1);
-        await VoteInThreeAsync(cluster);
+        await StartThreeVotersAsync(cluster);
         await Wait.UntilAsync(
             () => cluster[1].Health.SafeToRestart().IsSafe && cluster[3].Health.SafeToRestart().IsSafe, () => "each of the others can be spared");
         var old = cluster.VotersSeenBy(1)[2];
@@ -72,7 +72,7 @@ public sealed class EmptiedNodeTests
     {
         await using var cluster = new InProcessCluster(1);
         using var logs = new CapturedLogs();
-        await VoteInThreeAsync(cluster, logs);
+        await StartThreeVotersAsync(cluster, logs);
         var old = cluster.VotersSeenBy(1)[2];
 
         await cluster.StopAsync(2);
@@ -85,7 +85,7 @@ public sealed class EmptiedNodeTests
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 2).ErrorCode);
     }
 
-    private static async Task VoteInThreeAsync(InProcessCluster cluster, ILoggerFactory? logs = null)
+    private static async Task StartThreeVotersAsync(InProcessCluster cluster, ILoggerFactory? logs = null)
     {
         logs ??= NullLoggerFactory.Instance;
         await cluster.StartAsync(1, logs);
@@ -93,7 +93,7 @@ public sealed class EmptiedNodeTests
         await Wait.UntilAsync(() => cluster.VotersSeenBy(1).Count == 3, () => "all three vote");
     }
 
-    private static ErrorCode Elect(InProcessCluster cluster) => cluster.Ask<ElectLeadersResponse>(1, ApiKey.ElectLeaders, 2, new ElectLeadersRequest
+    private static ErrorCode ElectUncleanLeader(InProcessCluster cluster) => cluster.Ask<ElectLeadersResponse>(1, ApiKey.ElectLeaders, 2, new ElectLeadersRequest
     {
         ElectionType = Unclean,
         TopicPartitions = [new() { Topic = Topic, Partitions = [0] }],

@@ -37,20 +37,20 @@ public sealed class FailureDetectorTests
         Until(() => Ask<CreateTopicsResponse>(first, ApiKey.CreateTopics, 7, topic).Topics[0].ErrorCode == ErrorCode.TopicAlreadyExists, "a topic");
         Until(() => nodes.All(node => PartitionsAt(node).Count(partition => partition.IsrNodes.Count == 3) == 6), "all replicas are in sync");
         ProduceToAll(nodes);
-        var controller = ControllerAt(first);
-        var before = StateAt(first);
+        var controller = DescribeController(first);
+        var before = DescribePartitionStates(first);
 
         foreach (var paused in new[] { controller.Id, (controller.Id + 1) % 3 })
         {
             nodes[paused].Pause(true);
             await Task.Delay(Pause);
-            var during = StateAt(nodes[(paused + 1) % 3]);
+            var during = DescribePartitionStates(nodes[(paused + 1) % 3]);
             nodes[paused].Pause(false);
             Assert.Equal(before, during);
             ProduceToAll(nodes);
         }
 
-        Assert.All(nodes, node => Assert.Equal((controller, before), (ControllerAt(node), StateAt(node))));
+        Assert.All(nodes, node => Assert.Equal((controller, before), (DescribeController(node), DescribePartitionStates(node))));
     }
 
     [Fact]
@@ -98,7 +98,7 @@ public sealed class FailureDetectorTests
         }
     }
 
-    private static (int Id, int Epoch) ControllerAt(NodeProcess node)
+    private static (int Id, int Epoch) DescribeController(NodeProcess node)
     {
         var request = new DescribeQuorumRequest { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new()] }] };
         DescribeQuorumResponse response = null!;
@@ -108,7 +108,7 @@ public sealed class FailureDetectorTests
         return (response.Topics[0].Partitions[0].LeaderId, response.Topics[0].Partitions[0].LeaderEpoch);
     }
 
-    private static string StateAt(NodeProcess node) => string.Join("; ", PartitionsAt(node).OrderBy(partition => partition.PartitionIndex)
+    private static string DescribePartitionStates(NodeProcess node) => string.Join("; ", PartitionsAt(node).OrderBy(partition => partition.PartitionIndex)
         .Select(partition => $"leader {partition.LeaderId} in epoch {partition.LeaderEpoch}, {partition.IsrNodes.Count} in sync"));
 
     private static List<MetadataResponse.MetadataResponsePartition> PartitionsAt(NodeProcess node) =>

@@ -64,7 +64,7 @@ public sealed class NodeIdTests
             [InitialVoter(NodeIdDecision.NoId, "c", random), InitialVoter(2, "a", random), InitialVoter(NodeIdDecision.NoId, "b", random)];
         foreach (var order in new[] { initialVoters, [.. Enumerable.Reverse(initialVoters)] })
         {
-            Assert.Equal([(1, "b"), (2, "a"), (3, "c")], InitialVoters.VotersOf(order).All.Select(voter => (voter.Key.Id, voter.Peer.Host)));
+            Assert.Equal([(1, "b"), (2, "a"), (3, "c")], InitialVoters.ComputeVoterSet(order).All.Select(voter => (voter.Key.Id, voter.Peer.Host)));
         }
     }
 
@@ -80,8 +80,8 @@ public sealed class NodeIdTests
             var text = $"1:{Uuid.ToText(first.DirectoryId)}\n2:{Uuid.ToText(second.DirectoryId)}";
             var earlier = Uuid.ToText(new Guid(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 16)));
             dashes += earlier[0] == '-' ? 1 : 0;
-            Assert.Equal(earlier, InitialVoters.ClusterIdOf([first, second with { GivesIds = false }]));
-            Assert.NotEqual('-', InitialVoters.ClusterIdOf([second, first])[0]);
+            Assert.Equal(earlier, InitialVoters.DeriveClusterId([first, second with { GivesIds = false }]));
+            Assert.NotEqual('-', InitialVoters.DeriveClusterId([second, first])[0]);
         }
 
         Assert.NotEqual(0, dashes);

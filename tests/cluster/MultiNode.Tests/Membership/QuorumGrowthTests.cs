@@ -44,30 +44,30 @@ public sealed class QuorumGrowthTests
     [InlineData(3, 2, null)]
     public void Voters_are_added_until_there_are_three_and_only_if_there_can_be(int voters, int willing, int? expected)
     {
-        var status = Status(QuorumRole.Leader, voters, observers: 3);
-        var observers = QuorumGrowth.Observers(status);
+        var status = CreateStatus(QuorumRole.Leader, voters, observers: 3);
+        var observers = QuorumGrowth.FindEligibleObservers(status);
         // The first observer does not want to, and the others are asked in their turn.
-        var responses = Enumerable.Range(10, willing + 1).Select(id => ResponseOf(id, wouldVote: id > 10)).Reverse();
-        Assert.Equal(expected, QuorumGrowth.Next(status, observers, "cluster", responses)?.NodeId);
-        Assert.Null(QuorumGrowth.Next(status, observers, "another", responses));
+        var responses = Enumerable.Range(10, willing + 1).Select(id => CreateHandshakeResponse(id, wouldVote: id > 10)).Reverse();
+        Assert.Equal(expected, QuorumGrowth.ChooseNextVoter(status, observers, "cluster", responses)?.NodeId);
+        Assert.Null(QuorumGrowth.ChooseNextVoter(status, observers, "another", responses));
     }
 
     [Fact]
     public void Observers_that_are_behind_are_not_asked_and_who_does_not_lead_asks_none()
     {
-        var status = Status(QuorumRole.Leader, voters: 1, observers: 3);
-        Assert.Equal([10, 11, 12], QuorumGrowth.Observers(status).Select(key => key.Id));
+        var status = CreateStatus(QuorumRole.Leader, voters: 1, observers: 3);
+        Assert.Equal([10, 11, 12], QuorumGrowth.FindEligibleObservers(status).Select(key => key.Id));
         var oneIsBehind = status with
         {
             Replicas = [.. status.Replicas.Select(replica => replica.Key.Id == 10 ? replica with { LastCaughtUpTimestampMs = 8_000 } : replica)]
         };
-        Assert.Equal([11, 12], QuorumGrowth.Observers(oneIsBehind).Select(key => key.Id));
+        Assert.Equal([11, 12], QuorumGrowth.FindEligibleObservers(oneIsBehind).Select(key => key.Id));
         var twoAreBehind = status with
         {
             Replicas = [.. status.Replicas.Select(replica => replica.Key.Id is 10 or 11 ? replica with { LastCaughtUpTimestampMs = -1 } : replica)]
         };
-        Assert.Empty(QuorumGrowth.Observers(twoAreBehind));
-        Assert.Empty(QuorumGrowth.Observers(status with { Role = QuorumRole.Follower }));
+        Assert.Empty(QuorumGrowth.FindEligibleObservers(twoAreBehind));
+        Assert.Empty(QuorumGrowth.FindEligibleObservers(status with { Role = QuorumRole.Follower }));
     }
 
     [Theory]
@@ -79,35 +79,35 @@ public sealed class QuorumGrowthTests
     {
         var old = KeyOf(2);
         var renewed = new ReplicaKey(2, Guid.NewGuid());
-        var status = Status(QuorumRole.Leader, voters, observers: 1);
-        status = With(status, [
+        var status = CreateStatus(QuorumRole.Leader, voters, observers: 1);
+        status = WithReplicas(status, [
             .. status.Replicas.Select(
                 replica => replica.Key == old || (replica.IsVoter && replica.Key.Id > voters - away)
                     ? replica with { LastFetchTimestampMs = 8_000, LastCaughtUpTimestampMs = 8_000 }
                     : replica),
             new ReplicaStatus(renewed, IsVoter: false, 5, 10_000, 10_000),
         ]);
-        var response = ResponseOf(2, wouldVote: true) with { DirectoryId = renewed.DirectoryId };
+        var response = CreateHandshakeResponse(2, wouldVote: true) with { DirectoryId = renewed.DirectoryId };
         Assert.Equal([old], status.Replaced);
-        Assert.Equal(expected ? response : null, QuorumGrowth.NextReplacement(status, "cluster", [ResponseOf(10, wouldVote: true), response]));
-        Assert.Null(QuorumGrowth.NextReplacement(status, "cluster", [response with { WouldVote = false }]));
-        Assert.Null(QuorumGrowth.NextReplacement(status with { Role = QuorumRole.Follower }, "cluster", [response]));
+        Assert.Equal(expected ? response : null, QuorumGrowth.ChooseNextReplacement(status, "cluster", [CreateHandshakeResponse(10, wouldVote: true), response]));
+        Assert.Null(QuorumGrowth.ChooseNextReplacement(status, "cluster", [response with { WouldVote = false }]));
+        Assert.Null(QuorumGrowth.ChooseNextReplacement(status with { Role = QuorumRole.Follower }, "cluster", [response]));
 
         // Two nodes that were given the same id: both fetch.
-        var both = With(status, [.. status.Replicas.Select(replica => replica.Key == old ? replica with { LastFetchTimestampMs = 9_500 } : replica)]);
-        Assert.Null(QuorumGrowth.NextReplacement(both, "cluster", [response]));
+        var both = WithReplicas(status, [.. status.Replicas.Select(replica => replica.Key == old ? replica with { LastFetchTimestampMs = 9_500 } : replica)]);
+        Assert.Null(QuorumGrowth.ChooseNextReplacement(both, "cluster", [response]));
     }
 
-    private static QuorumStatus With(QuorumStatus status, IReadOnlyList<ReplicaStatus> replicas) =>
+    private static QuorumStatus WithReplicas(QuorumStatus status, IReadOnlyList<ReplicaStatus> replicas) =>
         status with { Replicas = replicas, Replaced = QuorumStatus.ReplacedAmong(replicas) };
 
     private static ReplicaKey KeyOf(int id) => new(id, new Guid(id, 0, 0, new byte[8]));
 
-    private static HandshakeResponse ResponseOf(int id, bool wouldVote) => new(
+    private static HandshakeResponse CreateHandshakeResponse(int id, bool wouldVote) => new(
         id, KeyOf(id).DirectoryId, "cluster", new QuorumEndpoint("CONTROLLER", "h", 1), IsMember: true, KnowsAsker: true, LeaderId: 1, VoterSet.Empty,
         WouldVote: wouldVote);
 
-    private static QuorumStatus Status(QuorumRole role, int voters, int observers)
+    private static QuorumStatus CreateStatus(QuorumRole role, int voters, int observers)
     {
         var ids = Enumerable.Range(1, voters).Select(id => (Id: id, IsVoter: true))
             .Concat(Enumerable.Range(10, observers).Select(id => (Id: id, IsVoter: false)));

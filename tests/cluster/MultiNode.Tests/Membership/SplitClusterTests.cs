@@ -50,7 +50,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
         var self = new LocalNodeIdentity(Leader, new QuorumEndpoint("CONTROLLER", "127.0.0.1", 1));
         self.Knows(() => Following, () => true, new ControllerClient());
         _leader.ActorOf(HandshakeActor.Props(self), HandshakeActor.Name);
-        Watch(Following, (Leader, _leader));
+        StartMembershipActor(Following, (Leader, _leader));
         Assert.Contains("another Akka cluster", await _rejoins.Task.InTime());
     }
 
@@ -62,7 +62,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
     {
         var follower = Cluster.Get(_follower);
         follower.Join(follower.SelfAddress);
-        Watch(Following, (Leader, _leader));
+        StartMembershipActor(Following, (Leader, _leader));
         Assert.Contains("does not respond, and is heard", await _rejoins.Task.InTime());
     }
 
@@ -74,7 +74,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
         follower.Join(follower.SelfAddress);
         Quarantine(_leader);
         Quarantine(_third);
-        Watch(Following with { Role = QuorumRole.Unattached, LeaderId = null, HasLeaderContact = false }, (Leader, _leader), (Third, _third));
+        StartMembershipActor(Following with { Role = QuorumRole.Unattached, LeaderId = null, HasLeaderContact = false }, (Leader, _leader), (Third, _third));
         Assert.Contains("have downed this node", await _rejoins.Task.InTime());
     }
 
@@ -84,7 +84,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
     {
         _leader.ActorOf(HandshakeActor.Props(new LocalNodeIdentity(Leader, new QuorumEndpoint("CONTROLLER", "127.0.0.1", 1))), HandshakeActor.Name);
         Quarantine(_third);
-        Watch(Following, (Leader, _leader), (Third, _third), (Follower, _follower));
+        StartMembershipActor(Following, (Leader, _leader), (Third, _third), (Follower, _follower));
         Wait.Until(
             () =>
             {
@@ -107,11 +107,11 @@ public sealed class SplitClusterTests : IAsyncLifetime
         heard.Join(self.SelfAddress);
         away.Join(self.SelfAddress);
         await self.WhenAsync(state => state.HasUp(heard) && state.HasUp(away));
-        Silence(_leader);
-        Silence(_third);
+        ShutDownTransport(_leader);
+        ShutDownTransport(_third);
         await self.WhenAsync(state => state.Unreachable.Count == 2);
         var fetching = new ReplicaStatus(new ReplicaKey(Leader, Guid.Empty), IsVoter: true, 5, Following.AtMs, Following.AtMs);
-        Watch(Following with { Role = QuorumRole.Leader, LeaderId = Follower, Replicas = [fetching] }, (Leader, _leader), (Third, _third));
+        StartMembershipActor(Following with { Role = QuorumRole.Leader, LeaderId = Follower, Replicas = [fetching] }, (Leader, _leader), (Third, _third));
         Assert.True((await self.WhenAsync(state => !state.HasUp(away))).HasUp(heard));
     }
 
@@ -126,8 +126,8 @@ public sealed class SplitClusterTests : IAsyncLifetime
         await self.WhenUpAsync(dead);
         var handshakes = _leader.ActorOf(HandshakeActor.Props(new LocalNodeIdentity(Leader, new QuorumEndpoint("CONTROLLER", "127.0.0.1", 1))));
         _leader.ActorOf(Props.Create(() => new DropsEveryFourth(handshakes)), HandshakeActor.Name);
-        Watch(Following, (Leader, _leader), (Third, _third));
-        Silence(_third);
+        StartMembershipActor(Following, (Leader, _leader), (Third, _third));
+        ShutDownTransport(_third);
         Assert.True((await self.WhenAsync(state => state.Members.Count == 1)).HasUp(self));
     }
 
@@ -147,7 +147,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
         Assert.False(quarantinedBy.IsMajority(others));
     }
 
-    private static void Silence(ActorSystem system) => ((IRemoteActorRefProvider)((ExtendedActorSystem)system).Provider).Transport.Shutdown();
+    private static void ShutDownTransport(ActorSystem system) => ((IRemoteActorRefProvider)((ExtendedActorSystem)system).Provider).Transport.Shutdown();
 
     private void Quarantine(ActorSystem by) =>
         ((IRemoteActorRefProvider)((ExtendedActorSystem)by).Provider)
@@ -156,7 +156,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
     /// <summary>
     /// Gives the follower this quorum status and these registered brokers. If it is among them, it is fenced.
     /// </summary>
-    private void Watch(QuorumStatus status, params (int Id, ActorSystem System)[] others)
+    private void StartMembershipActor(QuorumStatus status, params (int Id, ActorSystem System)[] others)
     {
         var metadata = new MetadataStore();
         foreach (var (id, system) in others)

@@ -46,11 +46,11 @@ public sealed class ClientMetricsTests
         using var wire = new WireClient("127.0.0.1", cluster[1].Bound[0].Port);
         var reported = (GetTelemetrySubscriptionsResponse)wire.Ask(ApiKey.GetTelemetrySubscriptions, 0, new GetTelemetrySubscriptionsRequest())!;
         Assert.Equal(("app.", 3_600_000, 10_000), (Assert.Single(reported.RequestedMetrics), reported.PushIntervalMs, reported.TelemetryMaxBytes));
-        Assert.Equal(ErrorCode.None, Push(wire, Data(Gauge("app.size", 7), Gauge("other", 1))));
-        Assert.Equal(ErrorCode.ThrottlingQuotaExceeded, Push(wire, Data(Gauge("app.size", 8))));
+        Assert.Equal(ErrorCode.None, Push(wire, EncodeMetrics(Gauge("app.size", 7), Gauge("other", 1))));
+        Assert.Equal(ErrorCode.ThrottlingQuotaExceeded, Push(wire, EncodeMetrics(Gauge("app.size", 8))));
         Assert.Matches("\nkafka_client_app_size{.*} 7\n", Page());
         Assert.DoesNotContain("kafka_client_other", Page());
-        Assert.Equal(ErrorCode.None, Push(wire, Data(Gauge("app.size", 9)), terminating: true));
+        Assert.Equal(ErrorCode.None, Push(wire, EncodeMetrics(Gauge("app.size", 9)), terminating: true));
         Assert.Equal(ErrorCode.InvalidRequest, Push(wire, [], terminating: true));
 
         // The subscription id holds on other connections too.
@@ -108,26 +108,26 @@ public sealed class ClientMetricsTests
     {
         var time = new FakeTimeProvider();
         var metrics = new ClientMetrics(time);
-        Assert.Empty(Text(metrics));
-        var data = Data(Gauge("org.apache.kafka.A b\n", 1.5, ("1st", "\"\n"), ("client-id", "forged")), Gauge("long", 1, ("x", new('x', 1024))));
+        Assert.Empty(RenderMetrics(metrics));
+        var data = EncodeMetrics(Gauge("org.apache.kafka.A b\n", 1.5, ("1st", "\"\n"), ("client-id", "forged")), Gauge("long", 1, ("x", new('x', 1024))));
         Assert.True(metrics.TryReceive(Client("i"), Everything, data));
         Assert.Contains(
             """kafka_client_a_b_{client_id="c",client_instance_id="i",client_software_name="s",client_software_version="v",key_1st="\"\n"} 1.5""",
-            Text(metrics));
-        Assert.Contains("\nmilena_client_metrics_dropped_total 1\n", Text(metrics));
+            RenderMetrics(metrics));
+        Assert.Contains("\nmilena_client_metrics_dropped_total 1\n", RenderMetrics(metrics));
         time.Advance(TimeSpan.FromMinutes(3));
-        Assert.Contains("kafka_client_a_b_", Text(metrics));
+        Assert.Contains("kafka_client_a_b_", RenderMetrics(metrics));
         time.Advance(TimeSpan.FromSeconds(1));
-        Assert.DoesNotContain("kafka_client_", Text(metrics));
+        Assert.DoesNotContain("kafka_client_", RenderMetrics(metrics));
     }
 
     [Fact]
     public void Clients_cannot_fill_the_node_with_names_or_series()
     {
         var metrics = new ClientMetrics(new FakeTimeProvider());
-        metrics.TryReceive(Client("names"), Everything, Data([.. Enumerable.Range(0, ClientMetrics.MaxNames + 1).Select(i => Gauge($"m{i}", 1))]));
+        metrics.TryReceive(Client("names"), Everything, EncodeMetrics([.. Enumerable.Range(0, ClientMetrics.MaxNames + 1).Select(i => Gauge($"m{i}", 1))]));
         Assert.Equal(ClientMetrics.MaxNames, Series());
-        var many = Data([.. Enumerable.Range(0, ClientMetrics.MaxSeriesOfClient + 1).Select(i => Gauge("m0", 1, ("n", $"{i}")))]);
+        var many = EncodeMetrics([.. Enumerable.Range(0, ClientMetrics.MaxSeriesOfClient + 1).Select(i => Gauge("m0", 1, ("n", $"{i}")))]);
         metrics.TryReceive(Client("0"), Everything, many);
         Assert.Equal(ClientMetrics.MaxNames + ClientMetrics.MaxSeriesOfClient, Series());
         for (var i = 1; i < ClientMetrics.MaxSeries / ClientMetrics.MaxSeriesOfClient; i++)
@@ -137,19 +137,19 @@ public sealed class ClientMetricsTests
 
         Assert.Equal(ClientMetrics.MaxSeries, Series());
 
-        int Series() => Text(metrics).Split('\n').Count(line => line.StartsWith("kafka_client_", StringComparison.Ordinal));
+        int Series() => RenderMetrics(metrics).Split('\n').Count(line => line.StartsWith("kafka_client_", StringComparison.Ordinal));
     }
 
     private static MetricsClient Client(string instanceId) => new(instanceId, "c", "s", "v", "127.0.0.1", null);
 
-    private static string Text(ClientMetrics metrics)
+    private static string RenderMetrics(ClientMetrics metrics)
     {
         var text = new MetricsText();
         metrics.Write(text);
         return Encoding.UTF8.GetString(text.Written.Span);
     }
 
-    private static byte[] Data(params byte[][] metrics) => Field(1, Field(2, [.. metrics.SelectMany(metric => Field(2, metric))]));
+    private static byte[] EncodeMetrics(params byte[][] metrics) => Field(1, Field(2, [.. metrics.SelectMany(metric => Field(2, metric))]));
 
     private static byte[] Gauge(string name, double value, params (string Name, string Value)[] attributes)
     {

@@ -38,7 +38,7 @@ public sealed class DashboardMetricsTests
         {
             await UntilAsync("a fetch and an answer have waited", () =>
             {
-                wire.RequestPipelined((ApiKey.Fetch, 11, FetchOf(WaitMs)), (ApiKey.Fetch, 11, FetchOf(0)));
+                wire.RequestPipelined((ApiKey.Fetch, 11, CreateFetchRequest(WaitMs)), (ApiKey.Fetch, 11, CreateFetchRequest(0)));
                 return Sum("FetchConsumer", "remote") >= WaitMs / 2 && Sum("FetchConsumer", "responsequeue") > 0;
             });
         }
@@ -101,7 +101,7 @@ public sealed class DashboardMetricsTests
     private static bool IsOfQueryThroughput(string series) => series.Contains("_LARGE_BOARDS_", StringComparison.Ordinal)
         && (series.StartsWith("ksql_", StringComparison.Ordinal) || series.StartsWith("kafka_streams_", StringComparison.Ordinal));
 
-    private static FetchRequest FetchOf(int maxWaitMs) => new()
+    private static FetchRequest CreateFetchRequest(int maxWaitMs) => new()
     {
         MaxBytes = 1 << 20,
         MaxWaitMs = maxWaitMs,

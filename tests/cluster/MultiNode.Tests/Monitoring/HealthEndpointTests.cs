@@ -32,7 +32,7 @@ public sealed class HealthEndpointTests
     public void A_node_may_be_restarted_when_every_partition_can_spare_it(string replicas, string isr, int minInSync, bool expected, int interrupted)
     {
         // Broker 4 is shut out.
-        var image = ImageOf(Numbers(replicas), Numbers(isr));
+        var image = CreateImage(ParseIds(replicas), ParseIds(isr));
         var safety = RestartSafety.Of(image, 1, _ => minInSync, [], []);
         Assert.Equal((expected, interrupted), (safety.IsSafe, safety.Interrupted));
     }
@@ -44,7 +44,7 @@ public sealed class HealthEndpointTests
     [InlineData("2,3,4", true)]
     [InlineData("1,2", false)]
     public void A_voter_may_be_restarted_when_a_majority_is_left(string voters, bool expected) =>
-        Assert.Equal(expected, RestartSafety.Of(ImageOf([1], [1]), 1, _ => 1, Numbers(voters), []).IsSafe);
+        Assert.Equal(expected, RestartSafety.Of(CreateImage([1], [1]), 1, _ => 1, ParseIds(voters), []).IsSafe);
 
     [Theory]
     [InlineData("1,2,3", 1, false)]
@@ -52,7 +52,7 @@ public sealed class HealthEndpointTests
     public void A_voter_whose_node_has_a_new_directory_is_not_counted_as_left(string voters, int asked, bool expected)
     {
         var old = new ReplicaKey(2, Guid.NewGuid());
-        var safety = RestartSafety.Of(ImageOf([1], [1]), asked, _ => 1, Numbers(voters), [old]);
+        var safety = RestartSafety.Of(CreateImage([1], [1]), asked, _ => 1, ParseIds(voters), [old]);
         Assert.Equal(expected, safety.IsSafe);
         if (!expected)
         {
@@ -70,8 +70,8 @@ public sealed class HealthEndpointTests
     public void A_broker_that_is_to_be_emptied_tells_why_replicas_are_still_there(string replicas, string adding, int leader, string reason)
     {
         // Brokers 2 and 3 can take replicas; 4 is shut out.
-        var image = ImageOf(
-            Numbers(replicas), [2], new PartitionChangeRecord { Leader = leader, AddingReplicas = adding.Length == 0 ? null : [.. Numbers(adding)] });
+        var image = CreateImage(
+            ParseIds(replicas), [2], new PartitionChangeRecord { Leader = leader, AddingReplicas = adding.Length == 0 ? null : [.. ParseIds(adding)] });
         var progress = Assert.Single(DecommissionProgress.Of(image));
         Assert.StartsWith(reason, Assert.Single(progress.Reasons));
     }
@@ -156,10 +156,10 @@ public sealed class HealthEndpointTests
         return (response.StatusCode, text.Length == 0 ? null : JsonDocument.Parse(text));
     }
 
-    private static int[] Numbers(string list) => [.. list.Split(',').Select(int.Parse)];
+    private static int[] ParseIds(string list) => [.. list.Split(',').Select(int.Parse)];
 
     /// <param name="change">What happened to the partition since; broker 1 is to be emptied then.</param>
-    private static MetadataImage ImageOf(int[] replicas, int[] isr, PartitionChangeRecord? change = null)
+    private static MetadataImage CreateImage(int[] replicas, int[] isr, PartitionChangeRecord? change = null)
     {
         var id = Guid.NewGuid();
         var delta = new MetadataDelta(MetadataImage.Empty);

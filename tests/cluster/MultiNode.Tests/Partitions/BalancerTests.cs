@@ -29,7 +29,7 @@ public sealed class BalancerTests
 
         await cluster.StartAsync(4);
         await cluster.WhenAsync(
-            () => Enumerable.Range(1, 4).All(id => Held(cluster, id) == 6) && cluster.Reassignments(1).Topics.Count == 0,
+            () => Enumerable.Range(1, 4).All(id => CountReplicas(cluster, id) == 6) && cluster.Reassignments(1).Topics.Count == 0,
             () => "each node holds a fourth of 24 replicas");
         await load.WhenMoreAreAcknowledgedAsync(20);
 
@@ -38,7 +38,7 @@ public sealed class BalancerTests
         endpoints.Node = cluster[2].Health;
         await cluster.WhenAsync(() => IsEmpty(endpoints, 3), () => "node 3 is empty");
         // Node 2 has said so, and node 1 may hear of it a moment later.
-        await cluster.WhenAsync(() => Held(cluster, 3) == 0, () => "node 1 knows it too");
+        await cluster.WhenAsync(() => CountReplicas(cluster, 3) == 0, () => "node 1 knows it too");
         await Wait.UntilAsync(
             () => Enumerable.Range(0, Partitions).All(index => !cluster.HasFolder(3, $"{Topic}-{index}")), () => "its replicas are deleted");
         await load.WhenMoreAreAcknowledgedAsync(20);
@@ -50,7 +50,7 @@ public sealed class BalancerTests
     private static void Set(InProcessCluster cluster, int? broker, string name, string value) =>
         Assert.Equal(ErrorCode.None, cluster.ConfigureBroker(1, broker, name, value));
 
-    private static int Held(InProcessCluster cluster, int id) =>
+    private static int CountReplicas(InProcessCluster cluster, int id) =>
         cluster.DescribeAll(1, Topic).Count(partition => partition.ReplicaNodes.Contains(id));
 
     private static bool IsEmpty(HealthEndpoints endpoints, int id)

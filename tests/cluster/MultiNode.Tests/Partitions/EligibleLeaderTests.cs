@@ -13,8 +13,8 @@ public sealed class EligibleLeaderTests
     [Fact]
     public async Task A_replica_that_closed_its_log_leads_though_the_last_in_sync_is_away()
     {
-        await using var cluster = await WithBothAwayAsync();
-        await cluster.StartAsync(4, more: Two);
+        await using var cluster = await StartWithBothReplicasStoppedAsync();
+        await cluster.StartAsync(4, more: MinIsrOfTwo);
         await cluster.WhenAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 4, IsrNodes: [4] }, () => "4 leads, alone in sync");
         Assert.Equal([3], cluster.DescribeFully(1, Topic).EligibleLeaderReplicas!);
         await cluster.WhenLeadersServeAsync(1, Topic);
@@ -22,7 +22,7 @@ public sealed class EligibleLeaderTests
         // What was committed before the stop is read though too few are in sync.
         Assert.False(cluster.Fetch(4, Topic).Records.IsEmpty);
 
-        await cluster.StartAsync(3, more: Two);
+        await cluster.StartAsync(3, more: MinIsrOfTwo);
         await cluster.WhenAsync(
             () => cluster.DescribeFully(1, Topic) is { IsrNodes.Count: 2, EligibleLeaderReplicas.Count: 0 }, () => "both are in sync again");
         Assert.False(cluster.Fetch(4, Topic).Records.IsEmpty);
@@ -32,25 +32,25 @@ public sealed class EligibleLeaderTests
     [Fact]
     public async Task A_replica_whose_node_was_stopped_while_it_waited_for_a_controller_has_closed_its_log()
     {
-        await using var cluster = await WithBothAwayAsync();
+        await using var cluster = await StartWithBothReplicasStoppedAsync();
         await Task.WhenAll(cluster.StopAsync(1), cluster.StopAsync(2));
-        await cluster.StartInVainAsync(4, more: Two);
-        await Task.WhenAll(cluster.StartAsync(1, more: Two), cluster.StartAsync(2, more: Two), cluster.StartAsync(4, more: Two));
+        await cluster.StartInVainAsync(4, more: MinIsrOfTwo);
+        await Task.WhenAll(cluster.StartAsync(1, more: MinIsrOfTwo), cluster.StartAsync(2, more: MinIsrOfTwo), cluster.StartAsync(4, more: MinIsrOfTwo));
         await cluster.WhenAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 4, IsrNodes: [4] }, () => "4 leads, alone in sync");
     }
 
     [Fact]
     public async Task A_replica_that_did_not_close_its_log_waits_for_one_that_did()
     {
-        await using var cluster = await WithBothAwayAsync();
+        await using var cluster = await StartWithBothReplicasStoppedAsync();
         cluster.ForgetCleanStop(4);
-        var fourth = cluster.StartAsync(4, more: Two);
+        var fourth = cluster.StartAsync(4, more: MinIsrOfTwo);
         await cluster.WhenAsync(() => cluster.BrokersSeenBy(1).Contains(4), () => "4 is let in");
         var described = cluster.DescribeFully(1, Topic);
         Assert.Equal((PartitionRegistration.NoLeader, 0), (described.LeaderId, described.IsrNodes.Count));
         Assert.Equal([3], described.EligibleLeaderReplicas!);
 
-        await Task.WhenAll(fourth, cluster.StartAsync(3, more: Two));
+        await Task.WhenAll(fourth, cluster.StartAsync(3, more: MinIsrOfTwo));
         await cluster.WhenAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 3, IsrNodes.Count: 2 }, () => "3 leads, and 4 follows it");
         await cluster.WhenReadableAsync(3, Topic);
     }
@@ -58,21 +58,21 @@ public sealed class EligibleLeaderTests
     [Fact]
     public async Task When_none_closed_its_log_the_last_to_lead_leads()
     {
-        await using var cluster = await WithBothAwayAsync();
+        await using var cluster = await StartWithBothReplicasStoppedAsync();
         cluster.ForgetCleanStop(3);
         cluster.ForgetCleanStop(4);
-        await Task.WhenAll(cluster.StartAsync(3, more: Two), cluster.StartAsync(4, more: Two));
+        await Task.WhenAll(cluster.StartAsync(3, more: MinIsrOfTwo), cluster.StartAsync(4, more: MinIsrOfTwo));
         await cluster.WhenAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 3, IsrNodes.Count: 2 }, () => "3 leads, and 4 follows it");
         await cluster.WhenReadableAsync(3, Topic);
     }
 
-    private static string[] Two => ["--set", "min.insync.replicas=2"];
+    private static string[] MinIsrOfTwo => ["--set", "min.insync.replicas=2"];
 
     /// <summary>A record is on brokers 3 and 4, and then they stop in order, 4 before 3.</summary>
-    private static async Task<InProcessCluster> WithBothAwayAsync()
+    private static async Task<InProcessCluster> StartWithBothReplicasStoppedAsync()
     {
-        var cluster = await InProcessCluster.StartedAsync(3, Two);
-        await cluster.StartAsync(4, more: Two);
+        var cluster = await InProcessCluster.StartedAsync(3, MinIsrOfTwo);
+        await cluster.StartAsync(4, more: MinIsrOfTwo);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 1, Topic, replicationFactor: 2).ErrorCode);
         Assert.Equal(ErrorCode.None, cluster.Reassign(1, Topic, 3, 4));
         await cluster.WhenAsync(() => cluster.DescribeFully(1, Topic).ReplicaNodes.Order().SequenceEqual([3, 4]), () => "the move has ended");

@@ -46,10 +46,10 @@ public sealed class ClusterPluginTests : IAsyncLifetime
         // Sam is a super user and no installer. Ivy is an installer without Alter on the cluster.
         Assert.Equal(HttpStatusCode.Forbidden, (await RequestAsync(1, "PUT", "connector-packages/Acme.Kept", "sam")).Status);
         Assert.Equal(HttpStatusCode.Forbidden, (await RequestAsync(1, "PUT", "connector-packages/Acme.Kept", "ivy")).Status);
-        await DoAsync(1, "PUT", "connector-packages/acme.kept");
-        await DoAsync(1, "PUT", "connector-packages/Acme.Removed?version=1.0.0");
+        await AssertSucceedsAsync(1, "PUT", "connector-packages/acme.kept");
+        await AssertSucceedsAsync(1, "PUT", "connector-packages/Acme.Removed?version=1.0.0");
         Assert.Equal(HttpStatusCode.Forbidden, (await RequestAsync(1, "DELETE", "connector-packages/Acme.Removed", "sam")).Status);
-        await DoAsync(1, "DELETE", "connector-packages/Acme.Removed");
+        await AssertSucceedsAsync(1, "DELETE", "connector-packages/Acme.Removed");
 
         // A client with all rights on the topic writes the old list again: as it was, and changed for the offset that it gets.
         var old = await FindListAsync(client, "Acme.Removed");
@@ -62,8 +62,8 @@ public sealed class ClusterPluginTests : IAsyncLifetime
         await StartAsync(2);
         foreach (var node in new[] { 2, 1 })
         {
-            var all = await UntilAsync(node, all => all.Problems.Count > 0 && Shared(all).Any(info => info.Nodes.Count == 2));
-            var package = Assert.Single(Shared(all));
+            var all = await WaitForPackagesAsync(node, all => all.Problems.Count > 0 && GetSharedPackages(all).Any(info => info.Nodes.Count == 2));
+            var package = Assert.Single(GetSharedPackages(all));
             Assert.Equal(("Acme.Kept", "User:ada"), (package.Id, package.InstalledBy));
             Assert.Equal([(1, null), (2, null)], package.Nodes);
             Assert.Contains("Syslog", Assert.Single(package.Classes).Class, StringComparison.Ordinal);
@@ -88,15 +88,15 @@ public sealed class ClusterPluginTests : IAsyncLifetime
         Skip.IfNot(TestProfile.IsNightly, Nightly);
         Pack("Acme.Kept");
         await StartAsync(1, hasFeed: true);
-        await DoAsync(1, "PUT", "connector-packages/Acme.Kept");
+        await AssertSucceedsAsync(1, "PUT", "connector-packages/Acme.Kept");
 
         await StartAsync(2, key: null, hasFeed: true);
         Assert.Equal(HttpStatusCode.Conflict, (await RequestAsync(2, "PUT", "connector-packages/Acme.Kept")).Status);
-        Assert.False((await UntilAsync(2, _ => true)).HasHub);
+        Assert.False((await WaitForPackagesAsync(2, _ => true)).HasHub);
         Assert.False(Directory.Exists(FolderOf(2)));
 
         await StartAsync(3, key: Key + "!");
-        Assert.Empty(Shared(await UntilAsync(3, all => all.Problems.Any(problem => problem.Contains("different keys", StringComparison.Ordinal)))));
+        Assert.Empty(GetSharedPackages(await WaitForPackagesAsync(3, all => all.Problems.Any(problem => problem.Contains("different keys", StringComparison.Ordinal)))));
     }
 
     [SkippableFact]
@@ -106,7 +106,7 @@ public sealed class ClusterPluginTests : IAsyncLifetime
         Pack("Acme.Kept");
         Pack("Acme.Next");
         await StartAsync(1, hasFeed: true);
-        await DoAsync(1, "PUT", "connector-packages/Acme.Kept");
+        await AssertSucceedsAsync(1, "PUT", "connector-packages/Acme.Kept");
         await using var client = _cluster[1].CreateClient();
         await client.Admin.DeleteTopicAsync(HubOptions.FilesTopic);
         await client.Admin.DeleteTopicAsync(HubOptions.ListTopic);
@@ -116,13 +116,13 @@ public sealed class ClusterPluginTests : IAsyncLifetime
             async () => (await RequestAsync(1, "PUT", "connector-packages/Acme.Next")).Status == HttpStatusCode.OK,
             () => "a package is installed");
         await StartAsync(2);
-        var kept = Shared(await UntilAsync(2, all => Shared(all).Count(package => package.Nodes.Count == 2) == 2))
+        var kept = GetSharedPackages(await WaitForPackagesAsync(2, all => GetSharedPackages(all).Count(package => package.Nodes.Count == 2) == 2))
             .Single(package => package.Id == "Acme.Kept");
         Assert.Null(kept.Nodes[0].Problem);
         Assert.Contains("missing or changed", kept.Nodes[1].Problem, StringComparison.Ordinal);
 
-        await DoAsync(1, "PUT", "connector-packages/Acme.Kept");
-        await UntilAsync(2, all => Shared(all).Count(package => package.Nodes is [(1, null), (2, null)]) == 2);
+        await AssertSucceedsAsync(1, "PUT", "connector-packages/Acme.Kept");
+        await WaitForPackagesAsync(2, all => GetSharedPackages(all).Count(package => package.Nodes is [(1, null), (2, null)]) == 2);
     }
 
     [SkippableFact]
@@ -133,16 +133,16 @@ public sealed class ClusterPluginTests : IAsyncLifetime
         Array.ForEach([.. ids, "Acme.Removed"], id => Pack(id));
         await StartAsync(1, hasFeed: true);
         await Task.WhenAll(StartAsync(2, hasFeed: true), StartAsync(3));
-        await DoAsync(1, "PUT", "connector-packages/Acme.Removed");
-        await UntilAsync(3, all => Shared(all).Any(package => package.Classes.Count > 0));
+        await AssertSucceedsAsync(1, "PUT", "connector-packages/Acme.Removed");
+        await WaitForPackagesAsync(3, all => GetSharedPackages(all).Any(package => package.Classes.Count > 0));
         await _cluster.StopAsync(3);
 
-        await Task.WhenAll(ids.Select((id, number) => DoAsync(1 + (number % 2), "PUT", $"connector-packages/{id}"))
-            .Append(DoAsync(2, "DELETE", "connector-packages/Acme.Removed")));
+        await Task.WhenAll(ids.Select((id, number) => AssertSucceedsAsync(1 + (number % 2), "PUT", $"connector-packages/{id}"))
+            .Append(AssertSucceedsAsync(2, "DELETE", "connector-packages/Acme.Removed")));
 
         await StartAsync(3);
-        var all = await UntilAsync(3, all => Shared(all).Count(package => package.Nodes is [(1, null), (2, null), (3, null)]) == ids.Length);
-        Assert.Equal(ids, Shared(all).Select(package => package.Id).Order(StringComparer.Ordinal));
+        var all = await WaitForPackagesAsync(3, all => GetSharedPackages(all).Count(package => package.Nodes is [(1, null), (2, null), (3, null)]) == ids.Length);
+        Assert.Equal(ids, GetSharedPackages(all).Select(package => package.Id).Order(StringComparer.Ordinal));
         Assert.Empty(Directory.GetDirectories(FolderOf(3), "Acme.Removed*"));
     }
 
@@ -168,17 +168,17 @@ public sealed class ClusterPluginTests : IAsyncLifetime
             Assert.Equal(status, (int)response.Status);
         }
 
-        Assert.Empty(Shared(await UntilAsync(1, _ => true)));
+        Assert.Empty(GetSharedPackages(await WaitForPackagesAsync(1, _ => true)));
         Assert.Equal(["list.json"], Directory.GetFiles(FolderOf(1), "*", SearchOption.AllDirectories).Select(Path.GetFileName));
 
         // Only loading shows that an assembly has no plug-in.
         Pack("Acme.Hollow", Path.Combine(AppContext.BaseDirectory, "Milena.Connectors.Changes.dll"));
-        await DoAsync(1, "PUT", "connector-packages/Acme.Hollow");
-        var hollow = Shared(await UntilAsync(1, all => Shared(all).Any(package => package.Nodes.Count == 1))).Single();
+        await AssertSucceedsAsync(1, "PUT", "connector-packages/Acme.Hollow");
+        var hollow = GetSharedPackages(await WaitForPackagesAsync(1, all => GetSharedPackages(all).Any(package => package.Nodes.Count == 1))).Single();
         Assert.Contains("It has no plug-in", hollow.Nodes[0].Problem, StringComparison.Ordinal);
     }
 
-    private static IEnumerable<PluginPackageInfo> Shared(PluginPackages all) => all.Packages.Where(package => package.InstalledBy is not null);
+    private static IEnumerable<PluginPackageInfo> GetSharedPackages(PluginPackages all) => all.Packages.Where(package => package.InstalledBy is not null);
 
     private static async Task<string> FindListAsync(MilenaClient client, string text)
     {
@@ -242,13 +242,13 @@ public sealed class ClusterPluginTests : IAsyncLifetime
         return (response.StatusCode, await response.Content.ReadAsStringAsync());
     }
 
-    private async Task DoAsync(int node, string method, string path)
+    private async Task AssertSucceedsAsync(int node, string method, string path)
     {
         var (status, body) = await RequestAsync(node, method, path);
         Assert.True(status == HttpStatusCode.OK, $"{method} {path}: {status} {body}");
     }
 
-    private async Task<PluginPackages> UntilAsync(int node, Func<PluginPackages, bool> condition)
+    private async Task<PluginPackages> WaitForPackagesAsync(int node, Func<PluginPackages, bool> condition)
     {
         (HttpStatusCode Status, string Body) last = (default, "");
         await Wait.UntilAsync(

@@ -45,7 +45,7 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         await SendAsync(HttpMethod.Put, old, "connectors/in/config", Connector("FileStreamSource", from, "topic"));
         await SendAsync(HttpMethod.Put, old, "connectors/out/config", Connector("FileStreamSink", to, "topics"));
         await UntilLinesAsync(to, "1", "2");
-        await StartAsync("lines", ("connect.url", $"{old}"));
+        await StartMirrorAsync("lines", ("connect.url", $"{old}"));
         await UntilNotesAsync("connectors", "in: It is stopped here. To hand it over", "out: It is stopped here. To hand it over");
         Assert.Equal(HttpStatusCode.Conflict, (await SendAsync(HttpMethod.Put, own, "connectors/out/resume", succeeds: false)).Status);
         Assert.Contains("connector in writes to lines", (await Assert.ThrowsAsync<MirrorRejectedException>(() => SwitchAsync("lines"))).Message);
@@ -104,7 +104,7 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         await UntilWrittenAsync(2);
         await SendAsync(HttpMethod.Put, old, "connectors/in/stop");
         await UntilOffsetsAsync(old, "in", "\"position\":4");
-        await StartAsync("lines", ("connect.url", $"{old}"));
+        await StartMirrorAsync("lines", ("connect.url", $"{old}"));
         await UntilNotesAsync("connectors", "in: It is stopped here. Cut over lines.");
         await UntilOffsetsAsync(own, "in", "\"position\":4");
 
@@ -135,7 +135,7 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         var compacted = new Dictionary<string, string> { ["cleanup.policy"] = "compact", ["segment.ms"] = "1", ["min.cleanable.dirty.ratio"] = "0" };
         await source.Admin.CreateTopicAsync("lines", 1, configs: compacted);
         await source.SendAsync("lines", "pears", "1");
-        await StartAsync("lines", ("connect.url", $"{old}"), ("max.bytes.per.second", "20000"));
+        await StartMirrorAsync("lines", ("connect.url", $"{old}"), ("max.bytes.per.second", "20000"));
         await Wait.UntilAsync(async () => await EndAsync(_client) == 1, () => "the first record has arrived");
         await _client.Admin.PauseMirrorAsync(Mirror, ["lines"]);
         await _own.WhenMetadataIsAppliedAsync();
@@ -190,7 +190,7 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         await using (var source = MilenaClient.Connect(_source.BootstrapServers))
         {
             await source.SendAsync("lines", "0", "1");
-            await StartAsync("lines");
+            await StartMirrorAsync("lines");
             await _client.Admin.PauseMirrorAsync(Mirror, ["lines"]);
             await _own.WhenMetadataIsAppliedAsync();
             await source.SendAsync("lines", "0", "2");
@@ -224,7 +224,7 @@ public sealed class MirroredServiceTests : IAsyncLifetime
             "CREATE STREAM things (n INT) WITH (KAFKA_TOPIC='things', VALUE_FORMAT='AVRO', PARTITIONS=2);"
                 + "CREATE STREAM big AS SELECT * FROM things WHERE n > 1; INSERT INTO things VALUES (1); INSERT INTO things VALUES (2);");
         await UntilRowsAsync(_source, "[2]");
-        await StartAsync("things,BIG", ("schemas.url", $"{_source[1].AddressOf(RegistryModule.Port)}"), ("sql.service.id", "default_"));
+        await StartMirrorAsync("things,BIG", ("schemas.url", $"{_source[1].AddressOf(RegistryModule.Port)}"), ("sql.service.id", "default_"));
         await UntilNotesAsync("statements", "CSAS_BIG_1: The query runs at the source");
         Assert.Contains("in conflict", (await Assert.ThrowsAsync<MirrorRejectedException>(() => SwitchAsync("BIG"))).Message);
 
@@ -332,7 +332,7 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         return notes;
     }
 
-    private async Task StartAsync(string topics, params (string Name, string Value)[] more)
+    private async Task StartMirrorAsync(string topics, params (string Name, string Value)[] more)
     {
         var settings = more.ToDictionary();
         settings["bootstrap.servers"] = _source.BootstrapServers;

@@ -33,13 +33,13 @@ public sealed class RemoteSchemaValidationTests
         var known = await RegisterAsync(cluster, "\"int\"");
         await using (var client = cluster[1].CreateClient())
         {
-            await client.SendAsync(Topic, (byte[]?)null, Framed(known));
+            await client.SendAsync(Topic, (byte[]?)null, FrameWithSchemaId(known));
             const int Records = 200;
             for (var record = 0; record < Records; record++)
             {
                 // Now and then the leader meets a schema that it has not read yet, while others follow at once.
                 var schema = record % 50 == 0 ? await RegisterAsync(cluster, $$"""{"type":"fixed","name":"F{{record}}","size":1}""") : known;
-                await client.PostAsync(Topic, record, Framed(schema));
+                await client.PostAsync(Topic, record, FrameWithSchemaId(schema));
             }
 
             await client.Producer.FlushAsync();
@@ -88,10 +88,10 @@ public sealed class RemoteSchemaValidationTests
     private static byte[] Batch(int schema)
     {
         using var builder = new RecordBatchBuilder();
-        return builder.Add(TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds(), default, Framed(schema)).Build();
+        return builder.Add(TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds(), default, FrameWithSchemaId(schema)).Build();
     }
 
-    private static byte[] Framed(int id)
+    private static byte[] FrameWithSchemaId(int id)
     {
         var bytes = new byte[6];
         BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(1), id);

@@ -57,12 +57,12 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
         var topic = await node.TopicAsync(("confluent.value.schema.validation", "true"));
         var elsewhere = await node.RegisterAsync($"{topic}-other", """{"type":"fixed","name":"F","size":3}""");
         var id = await node.RegisterAsync($"{topic}-value", "\"long\"");
-        Assert.Equal(0, (await SendAsync(topic, null, Framed(id))).Offset);
+        Assert.Equal(0, (await SendAsync(topic, null, FrameWithSchemaId(id))).Offset);
         Assert.Contains(
             $"The value names schema 99999, which is not registered under the subject {topic}-value.",
-            await RejectionAsync(topic, null, Framed(99999)));
-        Assert.Contains($"schema {elsewhere}, which is not registered", await RejectionAsync(topic, null, Framed(elsewhere)));
-        Assert.Contains("The value names no schema", await RejectionAsync(topic, null, "plain text"u8.ToArray()));
+            await AssertRejectedAsync(topic, null, FrameWithSchemaId(99999)));
+        Assert.Contains($"schema {elsewhere}, which is not registered", await AssertRejectedAsync(topic, null, FrameWithSchemaId(elsewhere)));
+        Assert.Contains("The value names no schema", await AssertRejectedAsync(topic, null, "plain text"u8.ToArray()));
         // Tombstones are no data, and nothing is asked of the keys.
         Assert.Equal(1, (await SendAsync(topic, "any key"u8.ToArray(), null)).Offset);
     }
@@ -75,7 +75,7 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
         {
             var id = await node.RegisterAsync(
                 $"{topic}-value", $$"""{"type":"record","name":"R{{topic[7..]}}","aliases":["a{{version}}"],"fields":[]}""");
-            Assert.Equal(version - 1, (await SendAsync(topic, null, Framed(id))).Offset);
+            Assert.Equal(version - 1, (await SendAsync(topic, null, FrameWithSchemaId(id))).Offset);
         }
 
         using var http = new HttpClient { BaseAddress = node.Cluster[1].AddressOf(RegistryModule.Port) };
@@ -84,7 +84,7 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
         (await http.DeleteAsync(new Uri($"/subjects/{topic}-value", UriKind.Relative))).Dispose();
         // The registry that responds has read the deletion, and the one that looks at records does so a moment later.
         string? error = null;
-        await Wait.UntilAsync(() => (error = FindError(topic, Framed(newest))) is not null, () => "the schema is not known any more");
+        await Wait.UntilAsync(() => (error = FindError(topic, FrameWithSchemaId(newest))) is not null, () => "the schema is not known any more");
         Assert.Contains("not registered", error);
     }
 
@@ -98,8 +98,8 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
         var id = await node.RegisterAsync(
             string.Format(null, subject, name, topic), $$"""{"type":"record","name":"{{name}}","namespace":"com.acme","fields":[]}""");
         var other = await node.RegisterAsync($"{topic}-key", $$"""{"type":"record","name":"{{name}}2","namespace":"com.acme","fields":[]}""");
-        Assert.Equal(0, (await SendAsync(topic, Framed(id), "any value"u8.ToArray())).Offset);
-        Assert.Contains("The key names schema", await RejectionAsync(topic, Framed(other), null));
+        Assert.Equal(0, (await SendAsync(topic, FrameWithSchemaId(id), "any value"u8.ToArray())).Offset);
+        Assert.Contains("The key names schema", await AssertRejectedAsync(topic, FrameWithSchemaId(other), null));
     }
 
     [Fact]
@@ -126,9 +126,9 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
     {
         var topic = await node.TopicAsync(("confluent.value.schema.validation", "true"), ("milena.schema.validation", "full"));
         var id = await node.RegisterAsync($"{topic}-value", schema, type);
-        byte[] frame = Framed(id)[..5];
+        byte[] frame = FrameWithSchemaId(id)[..5];
         Assert.Equal(0, (await SendAsync(topic, null, [.. frame, .. Convert.FromHexString(right)])).Offset);
-        Assert.Contains($"The value is no data of schema {id}", await RejectionAsync(topic, null, [.. frame, .. Convert.FromHexString(wrong)]));
+        Assert.Contains($"The value is no data of schema {id}", await AssertRejectedAsync(topic, null, [.. frame, .. Convert.FromHexString(wrong)]));
     }
 
     [Fact]
@@ -144,7 +144,7 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
             CompressionType = Confluent.Kafka.CompressionType.Zstd
         };
         using var producer = new Confluent.Kafka.ProducerBuilder<byte[]?, byte[]>(config).Build();
-        Task<Confluent.Kafka.DeliveryResult<byte[]?, byte[]>> Produce(int schema) => producer.ProduceAsync(topic, new() { Value = Framed(schema) });
+        Task<Confluent.Kafka.DeliveryResult<byte[]?, byte[]>> Produce(int schema) => producer.ProduceAsync(topic, new() { Value = FrameWithSchemaId(schema) });
         await Produce(id);
         var sent = new[] { id, 99999, id }.Select(Produce).ToList();
         var rejected = await Assert.ThrowsAsync<Confluent.Kafka.ProduceException<byte[]?, byte[]>>(() => sent[1]);
@@ -181,7 +181,7 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
 
     private async Task<RecordPosition> SendAsync(string topic, byte[]? key, byte[]? value) => await node.Client.SendAsync(topic, key, value);
 
-    private async Task<string> RejectionAsync(string topic, byte[]? key, byte[]? value)
+    private async Task<string> AssertRejectedAsync(string topic, byte[]? key, byte[]? value)
     {
         var rejected = await Assert.ThrowsAsync<ClientException>(() => SendAsync(topic, key, value));
         Assert.Equal(ErrorCode.InvalidRecord, rejected.Code);
@@ -202,7 +202,7 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
         }
     }
 
-    private static byte[] Framed(int id)
+    private static byte[] FrameWithSchemaId(int id)
     {
         var bytes = new byte[6];
         BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(1), id);

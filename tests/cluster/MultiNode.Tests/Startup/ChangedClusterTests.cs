@@ -29,7 +29,7 @@ public sealed class ChangedClusterTests : IDisposable
         await using var node = await StartAsync("registry");
         Assert.Equal(1, await RegisterAsync(node, "int"));
 
-        await LoseAsync(cluster, async () => Assert.Equal(2, await RegisterAsync(node, "long")));
+        await LoseWritesAsync(cluster, async () => Assert.Equal(2, await RegisterAsync(node, "long")));
 
         await _logs.WhenLoggedAsync("records back to the topic _schemas");
         await using var other = await StartAsync("registry");
@@ -45,7 +45,7 @@ public sealed class ChangedClusterTests : IDisposable
         await using (var node = await StartAsync("sql"))
         {
             Assert.Equal(HttpStatusCode.OK, await CreateStreamAsync(node, "kept"));
-            await LoseAsync(cluster, async () => Assert.Equal(HttpStatusCode.OK, await CreateStreamAsync(node, "lost")));
+            await LoseWritesAsync(cluster, async () => Assert.Equal(HttpStatusCode.OK, await CreateStreamAsync(node, "lost")));
             // At once, so that the node may not have noticed the loss yet.
             Assert.Equal(HttpStatusCode.BadRequest, await CreateStreamAsync(node, "next"));
             await _logs.WhenLoggedAsync("has lost SQL statements");
@@ -78,7 +78,7 @@ public sealed class ChangedClusterTests : IDisposable
     }
 
     /// <summary>The broker comes back without what was written meanwhile, as after a power cut.</summary>
-    private async Task LoseAsync(InProcessCluster cluster, Func<Task> write)
+    private async Task LoseWritesAsync(InProcessCluster cluster, Func<Task> write)
     {
         var data = cluster.FolderOf(1);
         var earlier = Path.Combine(_folder.FullName, "earlier");

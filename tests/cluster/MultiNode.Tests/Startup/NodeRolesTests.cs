@@ -19,11 +19,11 @@ public sealed class NodeRolesTests
     public void A_node_serves_everything_at_the_usual_ports()
     {
         var configuration = Load();
-        Assert.Equal(("127.0.0.1:8081", true), Tell(configuration.AddressOf(RegistryModule.Port)));
-        Assert.Equal(("127.0.0.1:8082", true), Tell(configuration.AddressOf(RestModule.Port)));
-        Assert.Equal(("127.0.0.1:8083", true), Tell(configuration.AddressOf(ConnectModule.Port)));
-        Assert.Equal(("127.0.0.1:8088", true), Tell(configuration.AddressOf(SqlModule.Port)));
-        Assert.Equal(("127.0.0.1:9021", true), Tell(configuration.AddressOf(ConsoleModule.Port)));
+        Assert.Equal(("127.0.0.1:8081", true), DescribeAddress(configuration.AddressOf(RegistryModule.Port)));
+        Assert.Equal(("127.0.0.1:8082", true), DescribeAddress(configuration.AddressOf(RestModule.Port)));
+        Assert.Equal(("127.0.0.1:8083", true), DescribeAddress(configuration.AddressOf(ConnectModule.Port)));
+        Assert.Equal(("127.0.0.1:8088", true), DescribeAddress(configuration.AddressOf(SqlModule.Port)));
+        Assert.Equal(("127.0.0.1:9021", true), DescribeAddress(configuration.AddressOf(ConsoleModule.Port)));
     }
 
     [Theory]
@@ -107,7 +107,7 @@ public sealed class NodeRolesTests
             var configuration = NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start", "--config", file, "--node-id", "8"]), variables);
             Assert.Equal(8, configuration.NodeId);
             Assert.Null(configuration.AddressOf(RegistryModule.Port));
-            Assert.Equal(("127.0.0.1:6", false), Tell(configuration.AddressOf(RestModule.Port)));
+            Assert.Equal(("127.0.0.1:6", false), DescribeAddress(configuration.AddressOf(RestModule.Port)));
         }
         finally
         {
@@ -165,5 +165,5 @@ public sealed class NodeRolesTests
     private static NodeConfiguration Load(params string[] arguments) =>
         NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start", .. arguments]), []);
 
-    private static (string?, bool?) Tell(ServiceAddress? address) => (address?.Address.ToString(), address?.IsDefault);
+    private static (string?, bool?) DescribeAddress(ServiceAddress? address) => (address?.Address.ToString(), address?.IsDefault);
 }

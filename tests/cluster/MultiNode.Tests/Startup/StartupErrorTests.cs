@@ -86,7 +86,7 @@ public sealed class StartupErrorTests
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
-        AssertOneLine(option, listener.LocalEndpoint.ToString()!);
+        AssertFailsWithOneLine(option, listener.LocalEndpoint.ToString()!);
     }
 
     // The address is one that no machine has (RFC 5737).
@@ -95,7 +95,7 @@ public sealed class StartupErrorTests
     [InlineData("--cluster-listen")]
     [InlineData("--metrics-listen")]
     [InlineData("--registry-listen")]
-    public void An_address_that_is_not_this_machines_is_reported_in_one_line(string option) => AssertOneLine(option, "192.0.2.1:0");
+    public void An_address_that_is_not_this_machines_is_reported_in_one_line(string option) => AssertFailsWithOneLine(option, "192.0.2.1:0");
 
     [Theory]
     [InlineData("file", "file")]
@@ -128,7 +128,7 @@ public sealed class StartupErrorTests
         using var listener = new TcpListener(IPAddress.Loopback, port);
         listener.Start();
         var stopped = new TaskCompletionSource();
-        var probing = DeadBrokers.IsRejectedAsync(NodeAddress.Of("127.0.0.1", port), new PausesUntil(stopped.Task));
+        var probing = DeadBrokers.IsConnectionRefusedAsync(NodeAddress.Of("127.0.0.1", port), new PausesUntil(stopped.Task));
         using (await listener.AcceptSocketAsync())
         {
             listener.Stop();
@@ -155,7 +155,7 @@ public sealed class StartupErrorTests
         }
     }
 
-    private static void AssertOneLine(string option, string address)
+    private static void AssertFailsWithOneLine(string option, string address)
     {
         var data = Directory.CreateTempSubdirectory("milena-refused-");
         try

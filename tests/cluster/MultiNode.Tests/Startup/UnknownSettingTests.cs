@@ -75,7 +75,7 @@ public sealed partial class UnknownSettingTests : IDisposable
     public void A_typo_in_any_variable_of_the_node_is_a_warning()
     {
         var random = new Random(1);
-        var variables = new SettingNames(NodeModules.All).Keys.Select(SettingNames.VariableOf).ToList();
+        var variables = new SettingNames(NodeModules.All).Keys.Select(SettingNames.ToVariableName).ToList();
         var typos = variables.Select(variable => Typos.Of(variable, random, "MILENA_".Length)).Except(variables)
             .Where(typo => !typo.StartsWith("MILENA_CLIENT_", StringComparison.Ordinal)).Order(StringComparer.Ordinal).ToList();
 

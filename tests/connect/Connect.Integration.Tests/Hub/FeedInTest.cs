@@ -61,7 +61,7 @@ internal sealed class FeedInTest : IAsyncDisposable
 
     private byte[]? Respond(string[] path) => path switch
     {
-        ["index.json"] => Json(new Dictionary<string, object>
+        ["index.json"] => SerializeJson(new Dictionary<string, object>
         {
             ["version"] = "3.0.0",
             ["resources"] = new[]
@@ -71,7 +71,7 @@ internal sealed class FeedInTest : IAsyncDisposable
                 ("registration/", "RegistrationsBaseUrl/3.6.0")
             }.Select(entry => new Dictionary<string, string> { ["@id"] = Root + entry.Item1, ["@type"] = entry.Item2 }),
         }),
-        ["query"] => Json(
+        ["query"] => SerializeJson(
             new
             {
                 totalHits = _packages.Count,
@@ -85,11 +85,11 @@ internal sealed class FeedInTest : IAsyncDisposable
                         versions = Array.Empty<object>()
                     })
             }),
-        ["packages", var id, "index.json"] when Of(id)
-            .ToList() is { Count: > 0 } found => Json(new { versions = found.Select(entry => entry.Version) }),
+        ["packages", var id, "index.json"] when FindPackages(id)
+            .ToList() is { Count: > 0 } found => SerializeJson(new { versions = found.Select(entry => entry.Version) }),
         ["packages", var id, var version, var file] when file.EndsWith(".nupkg", StringComparison.Ordinal) =>
-            Of(id).Where(entry => entry.Version == version).Select(entry => Sent(entry.File)).FirstOrDefault(),
-        ["registration", var id, "index.json"] => Json(new
+            FindPackages(id).Where(entry => entry.Version == version).Select(entry => ReadPackageToSend(entry.File)).FirstOrDefault(),
+        ["registration", var id, "index.json"] => SerializeJson(new
         {
             count = 1,
             items = new[]
@@ -99,7 +99,7 @@ internal sealed class FeedInTest : IAsyncDisposable
                     lower = "0.0.0",
                     upper = "9.0.0",
                     count = 1,
-                    items = Of(id).Select(
+                    items = FindPackages(id).Select(
                         entry => new
                         {
                             catalogEntry = new Dictionary<string, string>
@@ -111,23 +111,23 @@ internal sealed class FeedInTest : IAsyncDisposable
                 }
             },
         }),
-        ["catalog", var id, var version] => Of(id).Where(entry => entry.Version == version).Select(entry => Json(Published(entry.File)))
+        ["catalog", var id, var version] => FindPackages(id).Where(entry => entry.Version == version).Select(entry => SerializeJson(CreateCatalogEntry(entry.File)))
             .FirstOrDefault(),
         _ => null,
     };
 
-    private IEnumerable<(string Id, string Version, string File)> Of(string id) =>
+    private IEnumerable<(string Id, string Version, string File)> FindPackages(string id) =>
         _packages.Where(package => package.Id.Equals(id, StringComparison.OrdinalIgnoreCase));
 
-    private byte[] Sent(string file)
+    private byte[] ReadPackageToSend(string file)
     {
         var package = File.ReadAllBytes(file);
         // A comment at the end of a zip file changes nothing but its hash.
         return IsTampering ? [.. package[..^2], 1, 0, (byte)'x'] : package;
     }
 
-    private static object Published(string file) =>
+    private static object CreateCatalogEntry(string file) =>
         new { packageHash = Convert.ToBase64String(SHA512.HashData(File.ReadAllBytes(file))), packageHashAlgorithm = "SHA512" };
 
-    private static byte[] Json(object value) => Encoding.UTF8.GetBytes(JsonSerializer.Serialize(value));
+    private static byte[] SerializeJson(object value) => Encoding.UTF8.GetBytes(JsonSerializer.Serialize(value));
 }

@@ -16,18 +16,18 @@ public sealed class ConfigTopicReplayTests
     {
         Apply(
             [
-                ConfigReplay.Target("shop", TargetState.Started),
-                ConfigReplay.Connector("shop", Settings),
-                .. ConfigReplay.Tasks("shop", [Task("old"), Task("old")])
+                ConfigReplay.CreateTargetRecord("shop", TargetState.Started),
+                ConfigReplay.CreateConnectorRecord("shop", Settings),
+                .. ConfigReplay.CreateTaskRecords("shop", [Task("old"), Task("old")])
             ]);
-        Apply([ConfigReplay.Connector("shop", null), ConfigReplay.Target("shop", null), .. ConfigReplay.Tasks("shop", [Task("late"), Task("late")])]);
+        Apply([ConfigReplay.CreateConnectorRecord("shop", null), ConfigReplay.CreateTargetRecord("shop", null), .. ConfigReplay.CreateTaskRecords("shop", [Task("late"), Task("late")])]);
         Assert.Empty(_replay.Connectors);
 
-        Apply([ConfigReplay.Target("shop", TargetState.Paused), ConfigReplay.Connector("shop", Settings)]);
+        Apply([ConfigReplay.CreateTargetRecord("shop", TargetState.Paused), ConfigReplay.CreateConnectorRecord("shop", Settings)]);
         Assert.Empty(_replay.Connectors["shop"].Tasks);
         Assert.Equal(TargetState.Paused, _replay.Connectors["shop"].Target);
 
-        Apply(ConfigReplay.Tasks("shop", [Task("new")]));
+        Apply(ConfigReplay.CreateTaskRecords("shop", [Task("new")]));
         Assert.Equal("new", Assert.Single(_replay.Connectors["shop"].Tasks)["file"]);
     }
 
@@ -35,7 +35,7 @@ public sealed class ConfigTopicReplayTests
     [Fact]
     public void Tasks_without_the_settings_before_them_are_divided_again()
     {
-        Apply([.. ConfigReplay.Tasks("shop", [Task("old")]), ConfigReplay.Connector("shop", Settings)]);
+        Apply([.. ConfigReplay.CreateTaskRecords("shop", [Task("old")]), ConfigReplay.CreateConnectorRecord("shop", Settings)]);
 
         var shop = _replay.Connectors["shop"];
         Assert.Empty(shop.Tasks);
@@ -45,8 +45,8 @@ public sealed class ConfigTopicReplayTests
     [Fact]
     public void Half_of_a_change_does_not_run()
     {
-        Apply([ConfigReplay.Connector("shop", Settings), .. ConfigReplay.Tasks("shop", [Task("a")])]);
-        Apply([ConfigReplay.Tasks("shop", [Task("b"), Task("b")])[0]]);
+        Apply([ConfigReplay.CreateConnectorRecord("shop", Settings), .. ConfigReplay.CreateTaskRecords("shop", [Task("a")])]);
+        Apply([ConfigReplay.CreateTaskRecords("shop", [Task("b"), Task("b")])[0]]);
         Assert.Equal("a", Assert.Single(_replay.Connectors["shop"].Tasks)["file"]);
     }
 
@@ -54,14 +54,14 @@ public sealed class ConfigTopicReplayTests
     [Fact]
     public void A_connector_knows_how_many_tasks_the_last_one_of_its_name_had_to_fence()
     {
-        Apply([ConfigReplay.Connector("shop", Settings), .. ConfigReplay.Tasks("shop", [Task("a"), Task("b")])]);
+        Apply([ConfigReplay.CreateConnectorRecord("shop", Settings), .. ConfigReplay.CreateTaskRecords("shop", [Task("a"), Task("b")])]);
         var version = _replay.Connectors["shop"].TasksVersion;
         Apply(
             [
-                ConfigReplay.Fenced("shop", 2, version),
-                ConfigReplay.Connector("shop", null),
-                ConfigReplay.Connector("shop", Settings),
-                .. ConfigReplay.Tasks("shop", [Task("c")])
+                ConfigReplay.CreateFencingRecord("shop", 2, version),
+                ConfigReplay.CreateConnectorRecord("shop", null),
+                ConfigReplay.CreateConnectorRecord("shop", Settings),
+                .. ConfigReplay.CreateTaskRecords("shop", [Task("c")])
             ]);
 
         var shop = _replay.Connectors["shop"];
@@ -74,8 +74,8 @@ public sealed class ConfigTopicReplayTests
     {
         Apply(
             [
-                ConfigReplay.Connector("shop", Settings),
-                .. ConfigReplay.Tasks("shop", [Task("a")]),
+                ConfigReplay.CreateConnectorRecord("shop", Settings),
+                .. ConfigReplay.CreateTaskRecords("shop", [Task("a")]),
                 KeyValuePair.Create("tasks-fencing-shop", (byte[]?)[.. "{\"task-count\":1}"u8])
             ]);
 

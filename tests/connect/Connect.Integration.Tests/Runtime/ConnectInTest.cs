@@ -224,19 +224,19 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
     /// <summary>These connectors use no schemas of a registry.</summary>
     internal sealed class NoRegistry : ISchemaRegistry
     {
-        public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) => throw None();
+        public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) => throw CreateNoRegistryError();
 
-        public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) => throw None();
+        public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) => throw CreateNoRegistryError();
 
         public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
-            throw None();
+            throw CreateNoRegistryError();
 
         public ValueTask<RegisteredSchema> FindAsync(
-            string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) => throw None();
+            string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) => throw CreateNoRegistryError();
 
         public ValueTask<RegisteredSchema> RegisterAsync(
-            string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) => throw None();
+            string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) => throw CreateNoRegistryError();
 
-        private static RegistryException None() => new(0, "This test has no schema registry.");
+        private static RegistryException CreateNoRegistryError() => new(0, "This test has no schema registry.");
     }
 }

@@ -15,7 +15,7 @@ public sealed class DistributedWorkerTests
     {
         await using var connect = new ConnectInTest();
         await connect.InitializeAsync();
-        var second = await ShareAsync(connect);
+        var second = await StartSharedConnectorAsync(connect);
         await connect.ReadAsync("shared", 20);
 
         await connect.StopWorkerAsync(second);
@@ -34,7 +34,7 @@ public sealed class DistributedWorkerTests
     {
         await using var connect = new ConnectInTest();
         await connect.InitializeAsync();
-        var second = await ShareAsync(connect);
+        var second = await StartSharedConnectorAsync(connect);
 
         await second.LeaveAsync();
 
@@ -93,7 +93,7 @@ public sealed class DistributedWorkerTests
     {
         await using var connect = new ConnectInTest();
         await connect.InitializeAsync();
-        var second = await ShareAsync(connect);
+        var second = await StartSharedConnectorAsync(connect);
         await connect.DoAsync("PUT", "/connectors/shared/stop");
         await connect.DoAsync("GET", "/connectors/shared/offsets");
         for (var task = 0; task < 4; task++)
@@ -115,7 +115,7 @@ public sealed class DistributedWorkerTests
         Skip.IfNot(TestProfile.IsNightly, "Workers take up to ten seconds to measure a rate.");
         await using var connect = new ConnectInTest();
         await connect.InitializeAsync();
-        await ShareAsync(connect);
+        await StartSharedConnectorAsync(connect);
         await connect.CreateAsync("fresh", ("connector.class", "CountingSource"), ("topic", "fresh"), ("count", "50"));
 
         await Wait.UntilAsync(
@@ -137,7 +137,7 @@ public sealed class DistributedWorkerTests
 
     /// <summary>Runs the connector <c>shared</c>, whose name puts its tasks into the shares of both workers.</summary>
     /// <returns>The second worker.</returns>
-    private static async Task<ConnectServer> ShareAsync(ConnectInTest connect)
+    private static async Task<ConnectServer> StartSharedConnectorAsync(ConnectInTest connect)
     {
         await connect.CreateAsync("shared", ("connector.class", "CountingSource"), ("topic", "shared"), ("count", "5"), ("tasks.max", "4"));
         var second = await connect.StartWorkerAsync();

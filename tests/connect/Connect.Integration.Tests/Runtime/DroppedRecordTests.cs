@@ -60,7 +60,7 @@ public sealed class DroppedRecordTests(ConnectInTest connect) : IClassFixture<Co
         await connect.WhenLoggedAsync("dropping-0 drops records, 512 so far. The last: topic mixed, partition 0, offset 511: VALUE_CONVERTER");
 
         await connect.DoAsync("POST", "/connectors/dropping-source/tasks/0/restart");
-        await connect.WhenStatusAsync("dropping-source", status => DroppedOf(status)?.GetProperty("recent").GetInt32() == 0);
+        await connect.WhenStatusAsync("dropping-source", status => FindDroppedRecords(status)?.GetProperty("recent").GetInt32() == 0);
     }
 
     [Fact]
@@ -125,7 +125,7 @@ public sealed class DroppedRecordTests(ConnectInTest connect) : IClassFixture<Co
         await WhenDroppedAsync("twice", 11, recent: 11);
     }
 
-    private static JsonElement? DroppedOf(JsonElement status)
+    private static JsonElement? FindDroppedRecords(JsonElement status)
     {
         var tasks = status.GetProperty("tasks");
         return tasks.GetArrayLength() > 0 && tasks[0].TryGetProperty("droppedRecords", out var dropped)
@@ -133,8 +133,8 @@ public sealed class DroppedRecordTests(ConnectInTest connect) : IClassFixture<Co
             : null;
     }
 
-    private async Task<JsonElement> WhenDroppedAsync(string connector, int total, int recent) => DroppedOf(await connect.WhenStatusAsync(
+    private async Task<JsonElement> WhenDroppedAsync(string connector, int total, int recent) => FindDroppedRecords(await connect.WhenStatusAsync(
         connector,
-        status => DroppedOf(status) is { } dropped
+        status => FindDroppedRecords(status) is { } dropped
             && (dropped.GetProperty("total").GetInt32(), dropped.GetProperty("recent").GetInt32()) == (total, recent)))!.Value;
 }

@@ -19,7 +19,7 @@ public sealed class OffsetTopicReplayTests
             ["flag"] = true,
             ["none"] = null
         };
-        var (key, value) = replay.Record("shop", partition, offset);
+        var (key, value) = replay.CreateRecord("shop", partition, offset);
 
         replay.Apply(new ConsumedRecord<string, byte[]>("connect-offsets", 0, 0, default, key, value, []));
 

@@ -13,7 +13,7 @@ public sealed class OffsetWithoutRecordTests
         var partition = new Dictionary<string, object?>();
         var delivery = new TaskCompletionSource<RecordPosition>();
         var sent = new SentRecords((_, _) => false);
-        var following = sent.FollowAsync();
+        var following = sent.TrackDeliveriesAsync();
         sent.Add(
             new SourceRecord(partition, new Dictionary<string, object?> { ["n"] = 1L }, "t", null, "first"),
             new ValueTask<RecordPosition>(delivery.Task),
@@ -28,7 +28,7 @@ public sealed class OffsetWithoutRecordTests
         var (offsets, alone) = sent.TakeOffsets();
         Assert.Equal(2L, Assert.Single(offsets).Value.SourceOffset["n"]);
         Assert.Empty(sent.TakeArrived());
-        sent.Arrive(alone);
+        sent.MarkArrived(alone);
         Assert.True(Assert.Single(sent.TakeArrived()).IsOffsetAlone);
         Assert.False(sent.WhenWanted.IsCompleted);
         sent.Complete();

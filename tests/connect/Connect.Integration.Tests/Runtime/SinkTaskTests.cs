@@ -25,7 +25,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
         await connect.Client.SendAsync<string, string>("orders", "\"alice\"", null);
         await connect.CreateAsync("orders-sink", ("connector.class", Sink), ("topics", "orders"));
 
-        var records = await KeptAsync("orders-sink", 2);
+        var records = await WaitForRecordsAsync("orders-sink", 2);
 
         Assert.Equal(("alice", 2L), (records[0].Key, ((IReadOnlyDictionary<object, object?>)records[0].Value!)["apples"]));
         Assert.Equal((sbyte)3, Assert.Single(records[0].Headers).Value);
@@ -59,7 +59,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
         await connect.Client.SendAsync("two", "1", "0", partition: 0);
         await connect.Client.SendAsync("two", "2", "1", partition: 1);
 
-        var kept = await KeptAsync("tries", 2);
+        var kept = await WaitForRecordsAsync("tries", 2);
 
         Assert.Equal([0L, 1L], kept.Select(record => (long)record.Value!).Order());
         Assert.Equal(3, tries.Count);
@@ -87,7 +87,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
         await connect.Client.SendAsync("paused", "1", "1");
         await connect.CreateAsync("pauses", ("connector.class", Sink), ("topics", "paused"), ("errors.retry.delay.max.ms", "1"));
 
-        await KeptAsync("pauses", 1);
+        await WaitForRecordsAsync("pauses", 1);
 
         Assert.True(TimeProvider.System.GetElapsedTime(tries.First(), tries.ElementAt(1)) > TimeSpan.FromSeconds(1.4));
     }
@@ -136,7 +136,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
             (HeaderOf(dead[1], "__connect.errors.stage"), HeaderOf(dead[1], "__connect.errors.class.name"),
                 HeaderOf(dead[1], "__connect.errors.exception.message")));
         Assert.Equal("TASK_PUT", HeaderOf(dead[2], "__connect.errors.stage"));
-        Assert.Contains(await KeptAsync("mixed-sink", 2), record => record.Value is 15L);
+        Assert.Contains(await WaitForRecordsAsync("mixed-sink", 2), record => record.Value is 15L);
     }
 
     [Fact]
@@ -144,14 +144,14 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
     {
         await connect.Client.SendAsync("calm", "1", "1");
         await connect.CreateAsync("calm-sink", ("connector.class", Sink), ("topics", "calm"));
-        await KeptAsync("calm-sink", 1);
+        await WaitForRecordsAsync("calm-sink", 1);
         await connect.DoAsync("PUT", "/connectors/calm-sink/pause");
         await connect.WhenStateAsync("calm-sink", "PAUSED");
 
         await connect.Client.SendAsync("calm", "2", "2");
         await connect.DoAsync("PUT", "/connectors/calm-sink/resume");
 
-        Assert.Equal([1L, 2L], (await KeptAsync("calm-sink", 2)).Select(record => record.Value));
+        Assert.Equal([1L, 2L], (await WaitForRecordsAsync("calm-sink", 2)).Select(record => record.Value));
         Assert.Equal(["calm-sink open 1"], KeepingSink.Events.Where(text => text.StartsWith("calm-sink", StringComparison.Ordinal)));
     }
 
@@ -164,7 +164,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
         }
 
         await connect.CreateAsync("back-sink", ("connector.class", Sink), ("topics", "back"));
-        await KeptAsync("back-sink", 5);
+        await WaitForRecordsAsync("back-sink", 5);
         await connect.WhenStateAsync("back-sink", "RUNNING");
         await connect.DoAsync("PUT", "/connectors/back-sink/stop");
         await connect.WhenStateAsync("back-sink", "STOPPED", tasks: 0);
@@ -181,7 +181,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
             """{"offsets":[{"partition":{"kafka_topic":"back","kafka_partition":0},"offset":{"kafka_offset":3}}]}""");
         await connect.DoAsync("PUT", "/connectors/back-sink/resume");
 
-        Assert.Equal([0L, 1L, 2L, 3L, 4L, 3L, 4L], (await KeptAsync("back-sink", 7)).Select(record => record.Value));
+        Assert.Equal([0L, 1L, 2L, 3L, 4L, 3L, 4L], (await WaitForRecordsAsync("back-sink", 7)).Select(record => record.Value));
     }
 
     [Fact]
@@ -205,7 +205,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
         };
         await connect.CreateAsync("jumps-sink", ("connector.class", Sink), ("topics", "jumps"), ("consumer.override.max.poll.records", "1"));
 
-        Assert.Equal([0L, 2L, 3L], (await KeptAsync("jumps-sink", 3)).Select(record => record.Value));
+        Assert.Equal([0L, 2L, 3L], (await WaitForRecordsAsync("jumps-sink", 3)).Select(record => record.Value));
     }
 
     [Fact]
@@ -224,7 +224,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
         await connect.Client.SendAsync("flush", "2", "2");
         await connect.CreateAsync("flush-sink", ("connector.class", Sink), ("topics", "flush"));
 
-        Assert.Equal([1L, 2L, 1L, 2L], (await KeptAsync("flush-sink", 4)).Select(record => record.Value));
+        Assert.Equal([1L, 2L, 1L, 2L], (await WaitForRecordsAsync("flush-sink", 4)).Select(record => record.Value));
         await connect.WhenCommittedAsync("flush-sink", 2);
         await connect.WhenStateAsync("flush-sink", "RUNNING");
     }
@@ -244,7 +244,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
         await connect.Client.SendAsync("dropped", "1", "13");
         await connect.CreateAsync("drops", ("connector.class", Sink), ("topics", "dropped"));
 
-        Assert.Equal([13L, 13L], (await KeptAsync("drops", 2)).Select(record => record.Value));
+        Assert.Equal([13L, 13L], (await WaitForRecordsAsync("drops", 2)).Select(record => record.Value));
     }
 
     /// <remarks>Many sinks write what they have kept when there is enough of it. When that fails, they may have dropped it.</remarks>
@@ -273,7 +273,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
 
         await connect.CreateAsync("fails", ("connector.class", Sink), ("topics", "failing"), ("consumer.override.max.poll.records", "1"));
 
-        Assert.Equal(2, (await KeptAsync("fails", Count + 1)).Count(record => record.Value is long number && number == dropped));
+        Assert.Equal(2, (await WaitForRecordsAsync("fails", Count + 1)).Count(record => record.Value is long number && number == dropped));
     }
 
     [Fact]
@@ -321,7 +321,7 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
     private static string? HeaderOf(ConsumedRecord<string, string> record, string name) =>
         record.Headers.Where(header => header.Key == name).Select(header => Encoding.UTF8.GetString(header.Value!)).SingleOrDefault();
 
-    private async Task<List<SinkRecord>> KeptAsync(string connector, int count)
+    private async Task<List<SinkRecord>> WaitForRecordsAsync(string connector, int count)
     {
         try
         {

@@ -26,7 +26,7 @@ public sealed class WorkerKillTests : IDisposable
         var seed = TestProfile.IsNightly ? Random.Shared.Next() : 1;
         var random = new Random(seed);
         await StartNodesAsync();
-        Write();
+        AppendLines();
         await CreateAsync("in", new()
         {
             ["connector.class"] = "FileStreamSource",
@@ -49,23 +49,23 @@ public sealed class WorkerKillTests : IDisposable
             ["milena.exactly.once"] = "true",
             ["value.converter.schemas.enable"] = "true",
         });
-        await ReachAsync(_written, seed);
+        await WaitForLinesAsync(_written, seed);
         for (var kill = 1; kill <= Kills; kill++)
         {
-            Write();
+            AppendLines();
             var (node, options, _) = _nodes[random.Next(_nodes.Count)];
             node.Kill();
-            Write();
+            AppendLines();
             // The others go on without it, or it is back before they notice: both happen.
             if (random.Next(2) == 0)
             {
-                await ReachAsync(_written, seed);
+                await WaitForLinesAsync(_written, seed);
             }
 
             node.Start(options);
         }
 
-        await ReachAsync(_written, seed);
+        await WaitForLinesAsync(_written, seed);
         Assert.Equal([], Query("SELECT line FROM lines GROUP BY line HAVING COUNT(*) > 1"));
     }
 
@@ -111,10 +111,10 @@ public sealed class WorkerKillTests : IDisposable
         Assert.True(created.IsSuccessStatusCode, $"{name}: {await created.Content.ReadAsStringAsync()}");
     }
 
-    private void Write() => File.AppendAllLines(Path.Combine(_folder, "lines.txt"), Enumerable.Range(0, Lines).Select(_ => $"{_written++}"));
+    private void AppendLines() => File.AppendAllLines(Path.Combine(_folder, "lines.txt"), Enumerable.Range(0, Lines).Select(_ => $"{_written++}"));
 
     /// <summary>Waits until so many different lines are in the table.</summary>
-    private async Task ReachAsync(int lines, int seed)
+    private async Task WaitForLinesAsync(int lines, int seed)
     {
         try
         {

@@ -25,9 +25,9 @@ public sealed class WorkerSettingsTests
             ["producer.compression.type"] = "zstd",
             ["consumer.max.poll.records"] = "9"
         };
-        var producer = ClientSettings.ProducerOf(new Dictionary<string, string?> { ["producer.override.linger.ms"] = "7" }, worker);
+        var producer = ClientSettings.ReadProducerOptions(new Dictionary<string, string?> { ["producer.override.linger.ms"] = "7" }, worker);
         Assert.Equal((TimeSpan.FromMilliseconds(7), CompressionCodec.Zstd), (producer.Linger, producer.Compression));
-        Assert.Equal(9, ClientSettings.ConsumerOf(new Dictionary<string, string?>(), worker).MaxBatchRecords);
+        Assert.Equal(9, ClientSettings.ReadConsumerOptions(new Dictionary<string, string?>(), worker).MaxBatchRecords);
     }
 
     [Theory]
@@ -132,6 +132,6 @@ public sealed class WorkerSettingsTests
         Assert.False(task.IsEnabled(LogLevel.Warning));
         logs.Set("root", LogLevel.Information);
         Assert.Equal((true, true), (task.IsEnabled(LogLevel.Information), other.IsEnabled(LogLevel.Information)));
-        Assert.Null(logs.Of("nothing"));
+        Assert.Null(logs.FindLoggerLevel("nothing"));
     }
 }

@@ -38,25 +38,25 @@ public sealed partial class ClickHouseSinkTests
         }, []),
         new("FixedString(4)", random =>
         {
-            var bytes = Binary(random.NextInt64(), 32);
+            var bytes = ToLittleEndian(random.NextInt64(), 32);
             return (bytes, bytes);
         }, ["12345"]),
         new("UUID", random =>
         {
             var high = ~random.NextInt64();
             var low = random.NextInt64();
-            return (Guid.Parse($"{high:x16}{low:x16}").ToString(), [.. Binary(high, 64), .. Binary(low, 64)]);
+            return (Guid.Parse($"{high:x16}{low:x16}").ToString(), [.. ToLittleEndian(high, 64), .. ToLittleEndian(low, 64)]);
         }, ["zzf0c404-5cb3-11e7-907b-a6006ad3dba0", "1"]),
         new("Enum8('a' = 1, 'b' = 2)", random => random.Next(2) == 0 ? ("a", [1]) : ("b", [2]), ["c"]),
         new("Date", random =>
         {
             var days = Pick(random, 0, 1, 49_672, random.Next(49_672));
-            return (new DateOnly(1970, 1, 1).AddDays(days), Binary(days, 16));
+            return (new DateOnly(1970, 1, 1).AddDays(days), ToLittleEndian(days, 16));
         }, [new DateOnly(1969, 12, 31), new DateOnly(2149, 6, 7), "2025-02-30", "soon"]),
         new("DateTime", random =>
         {
             var seconds = Pick(random, 0, 1, 4_291_747_199, random.NextInt64(4_291_747_199));
-            return (DateTime.UnixEpoch.AddSeconds(seconds), Binary(seconds, 32));
+            return (DateTime.UnixEpoch.AddSeconds(seconds), ToLittleEndian(seconds, 32));
         }, [DateTime.UnixEpoch.AddSeconds(-1), new DateTime(2106, 2, 8), "2025-02-30 10:00:00", "soon"]),
     ];
 
@@ -107,19 +107,19 @@ public sealed partial class ClickHouseSinkTests
 
     private static T Pick<T>(Random random, params T[] values) => values[random.Next(values.Length)];
 
-    private static byte[] Binary(BigInteger number, int bits) =>
+    private static byte[] ToLittleEndian(BigInteger number, int bits) =>
         [.. Enumerable.Range(0, bits / 8).Select(index => (byte)((number >> (8 * index)) & 0xFF))];
 
     private static Kind Integer(string type, int bits, BigInteger min, BigInteger max) => new(type, random =>
     {
         var number = Pick(random, min, max, 0, min + ((max - min) * random.Next(1000) / 1000));
-        return (number <= long.MaxValue ? (long)number : $"{number}", Binary(number, bits));
+        return (number <= long.MaxValue ? (long)number : $"{number}", ToLittleEndian(number, bits));
     }, [$"{min - 1}", $"{max + 1}", 0.5]);
 
     private static Kind Decimal(int digits, int scale, int bits) => new($"Decimal({digits}, {scale})", random =>
     {
         var unscaled = Pick(random, BigInteger.Pow(10, digits) - 1, 0, 1, random.Next(999_999_999)) * Pick(random, 1, -1);
-        return (new BigDecimal(unscaled, scale), Binary(unscaled, bits));
+        return (new BigDecimal(unscaled, scale), ToLittleEndian(unscaled, bits));
     }, [new BigDecimal(BigInteger.Pow(10, digits), scale), new BigDecimal(1, scale + 1)]);
 
     private static Kind Nullable(Kind kind) => new($"Nullable({kind.Type})", random =>

@@ -61,7 +61,7 @@ internal sealed class MockSearchEngine : SearchEngine
         {
             if (IsBulk(request))
             {
-                return Bulk(request.Body);
+                return HandleBulk(request.Body);
             }
 
             var parts = request.Path.Trim('/').Split('/');
@@ -91,7 +91,7 @@ internal sealed class MockSearchEngine : SearchEngine
     private static TestResponse Error(int status, string type, string reason) =>
         new($$$"""{"error":{"type":"{{{type}}}","reason":"{{{reason}}}"},"status":{{{status}}}}""", status);
 
-    private TestResponse Bulk(string body)
+    private TestResponse HandleBulk(string body)
     {
         var lines = new Queue<string>(body.Split('\n')[..^1]);
         var items = new JsonArray();
@@ -99,7 +99,7 @@ internal sealed class MockSearchEngine : SearchEngine
         {
             var (action, about) = JsonNode.Parse(line)!.AsObject().Single();
             var source = action == "delete" ? null : JsonNode.Parse(lines.Dequeue())!.AsObject();
-            var (status, error) = ItemFaults.TryDequeue(out var fault) && fault is { } known ? known : Do(action, about!.AsObject(), source);
+            var (status, error) = ItemFaults.TryDequeue(out var fault) && fault is { } known ? known : ApplyOperation(action, about!.AsObject(), source);
             var result = new JsonObject { ["status"] = status };
             if (error is not null)
             {
@@ -117,7 +117,7 @@ internal sealed class MockSearchEngine : SearchEngine
             }.ToJsonString());
     }
 
-    private (int Status, string? Error) Do(string action, JsonObject metadata, JsonObject? source)
+    private (int Status, string? Error) ApplyOperation(string action, JsonObject metadata, JsonObject? source)
     {
         var key = ((string)metadata["_index"]!, (string?)metadata["_id"] ?? $"generated-{_documents.Count}");
         var (version, present) = _documents.GetValueOrDefault(key, (-1, null));

@@ -23,16 +23,16 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
 
     private static readonly Dictionary<string, Func<SinkFailoverTests, Task<Target>>> Targets = new()
     {
-        ["JDBC, stored offsets"] = test => test.DatabaseAsync(("milena.exactly.once", "true")),
-        ["JDBC, offsets as keys"] = test => test.DatabaseAsync(("pk.mode", "kafka"), ("insert.mode", "upsert")),
-        ["objects by count"] = test => test.ObjectsAsync(isByClock: false),
-        ["objects by clock"] = test => test.ObjectsAsync(isByClock: true),
-        ["Iceberg"] = test => test.IcebergAsync(),
-        ["Elasticsearch, ids"] = test => test.SearchAsync(hasKeys: false),
-        ["Elasticsearch, versions"] = test => test.SearchAsync(hasKeys: true),
-        ["ClickHouse, tokens"] = test => test.ClickHouseAsync(),
-        ["HTTP, idempotency keys"] = test => test.HttpAsync(request => request.Headers["Idempotency-Key"]),
-        ["HTTP, offsets in addresses"] = test => test.HttpAsync(request => request.Path),
+        ["JDBC, stored offsets"] = test => test.CreateDatabaseTargetAsync(("milena.exactly.once", "true")),
+        ["JDBC, offsets as keys"] = test => test.CreateDatabaseTargetAsync(("pk.mode", "kafka"), ("insert.mode", "upsert")),
+        ["objects by count"] = test => test.CreateObjectStoreTargetAsync(isByClock: false),
+        ["objects by clock"] = test => test.CreateObjectStoreTargetAsync(isByClock: true),
+        ["Iceberg"] = test => test.CreateIcebergTargetAsync(),
+        ["Elasticsearch, ids"] = test => test.CreateSearchTargetAsync(hasKeys: false),
+        ["Elasticsearch, versions"] = test => test.CreateSearchTargetAsync(hasKeys: true),
+        ["ClickHouse, tokens"] = test => test.CreateClickHouseTargetAsync(),
+        ["HTTP, idempotency keys"] = test => test.CreateHttpTargetAsync(request => request.Headers["Idempotency-Key"]),
+        ["HTTP, offsets in addresses"] = test => test.CreateHttpTargetAsync(request => request.Path),
     };
 
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-failover-").FullName;
@@ -92,7 +92,7 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
     public async Task A_document_with_the_version_of_an_unknown_fork_fails_the_task()
     {
         Skip.IfNot(TestProfile.IsNightly, "Only a real server names the versions.");
-        var target = await SearchAsync(hasKeys: true);
+        var target = await CreateSearchTargetAsync(hasKeys: true);
         var log = new ForkedLog(target.Connector, target.Settings);
         log.Fork(0);
         log.Append(ForkedLog.Keys);
@@ -113,12 +113,12 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
         Directory.Delete(_folder, recursive: true);
     }
 
-    private static int IdIn(string json) => (int)JsonNode.Parse(json)!["id"]!;
+    private static int ParseId(string json) => (int)JsonNode.Parse(json)!["id"]!;
 
     private static (string, string)[] SettingsOf(TestStore store, params (string, string)[] more) =>
         [.. store.Settings.Select(setting => (setting.Key, setting.Value!)), ("flush.size", $"{FlushSize}"), .. more];
 
-    private Task<Target> DatabaseAsync(params (string, string)[] settings)
+    private Task<Target> CreateDatabaseTargetAsync(params (string, string)[] settings)
     {
         var file = Path.Combine(_folder, "shop.db");
         File.WriteAllBytes(file, []);
@@ -136,7 +136,7 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
 
     private Task<TestStore> CreateStoreAsync() => stores.CreateAsync(TestProfile.IsNightly ? TestStores.Amazon : TestStores.Google);
 
-    private async Task<Target> ObjectsAsync(bool isByClock)
+    private async Task<Target> CreateObjectStoreTargetAsync(bool isByClock)
     {
         var store = await CreateStoreAsync();
         var settings = SettingsOf(store, ("format.class", "JsonFormat"), ("rotate.interval.ms", isByClock ? "86400000" : "-1"));
@@ -147,11 +147,11 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
             using var bucket = store.Open("");
             var listing = await bucket.ListAsync("", () => { }, default);
             var objects = await Task.WhenAll(listing.Select(listed => bucket.FindAsync(listed.Name, default)));
-            return objects.SelectMany(found => Encoding.UTF8.GetString(found!.Bytes).Split('\n')[..^1]).Select(IdIn);
+            return objects.SelectMany(found => Encoding.UTF8.GetString(found!.Bytes).Split('\n')[..^1]).Select(ParseId);
         }
     }
 
-    private async Task<Target> IcebergAsync()
+    private async Task<Target> CreateIcebergTargetAsync()
     {
         var store = await CreateStoreAsync();
         return new Target(store.Sink, SettingsOf(store, ("format.class", "ParquetFormat"), ("milena.iceberg.enabled", "true")), async () =>
@@ -161,7 +161,7 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
         });
     }
 
-    private async Task<Target> SearchAsync(bool hasKeys)
+    private async Task<Target> CreateSearchTargetAsync(bool hasKeys)
     {
         var engine = await (TestProfile.IsNightly ? openSearch.CreateEngine() : new MockSearchEngine()).StartAsync();
         _servers.Add(engine);
@@ -171,12 +171,12 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
                 ("connection.url", $"{engine.Address}"), ("key.ignore", $"{!hasKeys}"), ("read.timeout.ms", "600000"),
                 ("connection.timeout.ms", "600000"),
             ],
-            () => Task.FromResult(engine.IdsOf("orders").Select(id => IdIn(engine.SourceOf("orders", id)!))),
+            () => Task.FromResult(engine.IdsOf("orders").Select(id => ParseId(engine.SourceOf("orders", id)!))),
             hasKeys ? Promise.NewestOfEachKey : Promise.ExactlyOnce);
     }
 
     /// <remarks>Debian's server has no tokens, so a mock stands for newer ones.</remarks>
-    private async Task<Target> ClickHouseAsync()
+    private async Task<Target> CreateClickHouseTargetAsync()
     {
         var ids = new ConcurrentDictionary<string, int>();
         var service = await TestService.StartAsync(request =>
@@ -186,7 +186,7 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
                 return new TestResponse("""{"data":[["insert_deduplication_token","String"],["id","Int64"]]}""");
             }
 
-            ids.TryAdd(request.Query("insert_deduplication_token")!, IdIn(request.Body.Split('\n')[1]));
+            ids.TryAdd(request.Query("insert_deduplication_token")!, ParseId(request.Body.Split('\n')[1]));
             return new TestResponse("");
         });
         _servers.Add(service);
@@ -197,14 +197,14 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
     }
 
     /// <param name="keyOf">What the service recognizes a repeated request by.</param>
-    private async Task<Target> HttpAsync(Func<TestRequest, string> keyOf)
+    private async Task<Target> CreateHttpTargetAsync(Func<TestRequest, string> keyOf)
     {
         var service = await TestService.StartAsync(_ => new TestResponse(""));
         _servers.Add(service);
         return new Target(
             new HttpSinkConnector(),
             [("http.url", $"{service.Address}${{partition}}/${{offset}}"), ("http.timeout", "600")],
-            () => Task.FromResult(service.Requests.DistinctBy(keyOf).Select(request => IdIn(request.Body))));
+            () => Task.FromResult(service.Requests.DistinctBy(keyOf).Select(request => ParseId(request.Body))));
     }
 
     /// <param name="ReadIdsAsync">The ids that the server has, each as often as it has it.</param>

@@ -18,7 +18,7 @@ public class AvroFileTests
     public async Task Each_value_is_a_record_and_comes_once_over_a_restart(Codec.Type codec)
     {
         await using var source = await FolderSource.Of<SpoolDirAvroSourceConnector>(("batch.size", "3")).StartAsync();
-        source.Write("a.avro", FileOf(codec));
+        source.Write("a.avro", CreateAvroFile(codec));
 
         var first = await source.PollAsync();
         await source.RestartAsync();
@@ -53,8 +53,8 @@ public class AvroFileTests
     {
         await using var source = await FolderSource.Of<SpoolDirAvroSourceConnector>(("errors.tolerance", tolerance), ("batch.size", "1"))
             .StartAsync();
-        source.Write("a.avro", FileOf(Codec.Type.Null)[..^20]);
-        source.Write("b.avro", FileOf(Codec.Type.Null));
+        source.Write("a.avro", CreateAvroFile(Codec.Type.Null)[..^20]);
+        source.Write("b.avro", CreateAvroFile(Codec.Type.Null));
 
         Assert.Equal(Expected(1, 2, 3, 4, 5, 6), Rows.Of(await source.ReadAsync(6)));
         Assert.Equal(["a.avro"], source.Files("error"));
@@ -65,7 +65,7 @@ public class AvroFileTests
     public async Task A_damaged_value_takes_the_rest_of_its_block_where_that_is_tolerated()
     {
         await using var source = await FolderSource.Of<SpoolDirAvroSourceConnector>(("errors.tolerance", "all")).StartAsync();
-        var file = FileOf(Codec.Type.Null);
+        var file = CreateAvroFile(Codec.Type.Null);
         file[file.AsSpan().IndexOf("user 3"u8)] = 0xFF;
         source.Write("a.avro", file);
 
@@ -77,11 +77,11 @@ public class AvroFileTests
     public async Task A_block_whose_count_is_damaged_to_zero_does_not_vanish()
     {
         await using var source = await FolderSource.Of<SpoolDirAvroSourceConnector>().StartAsync();
-        var file = FileOf(Codec.Type.Null);
+        var file = CreateAvroFile(Codec.Type.Null);
         // The marker that ends the file also stands before the first block.
         file[file.AsSpan().IndexOf(file.AsSpan(^16)) + 16] = 0;
         source.Write("a.avro", file);
-        source.Write("b.avro", FileOf(Codec.Type.Null));
+        source.Write("b.avro", CreateAvroFile(Codec.Type.Null));
 
         Assert.Equal(Expected(1, 2, 3, 4, 5, 6), Rows.Of(await source.ReadAsync(6)));
         Assert.Equal(["a.avro"], source.Files("error"));
@@ -90,7 +90,7 @@ public class AvroFileTests
     private static IEnumerable<string> Expected(params int[] ids) => ids.Select(id => $"id={id} name=user {id} at=1970-01-01T00:00:0{id}Z");
 
     /// <summary>Six users in blocks of two, written by Apache's library.</summary>
-    private static byte[] FileOf(Codec.Type codec)
+    private static byte[] CreateAvroFile(Codec.Type codec)
     {
         var bytes = new MemoryStream();
         using (var writer = DataFileWriter<GenericRecord>.OpenWriter(new GenericDatumWriter<GenericRecord>(User), bytes, Codec.CreateCodec(codec)))

@@ -43,7 +43,7 @@ public class GuessedTypeTests
         {
             var random = new Random(seed);
             var count = Pick(random, 1, 2, 3, 10);
-            var columns = Enumerable.Range(0, Columns).Select(_ => ColumnOf(random, count)).ToList();
+            var columns = Enumerable.Range(0, Columns).Select(_ => GenerateColumn(random, count)).ToList();
             var (rows, notice) = await ReadAsync(columns);
 
             foreach (var (index, cells) in columns.Index())
@@ -56,7 +56,7 @@ public class GuessedTypeTests
                 }
 
                 typed += values[0] is string ? 0 : 1;
-                Assert.True(GivesBack(cells, values), $"Seed {seed}: {string.Join(" | ", cells)} became {Rows.Of(values)}. Notice: {notice}");
+                Assert.True(CanReproduceCells(cells, values), $"Seed {seed}: {string.Join(" | ", cells)} became {Rows.Of(values)}. Notice: {notice}");
             }
         }
 
@@ -130,14 +130,14 @@ public class GuessedTypeTests
     }
 
     /// <summary>Few values in one format or in two, so that cells often differ only in how they are written.</summary>
-    private static string[] ColumnOf(Random random, int count)
+    private static string[] GenerateColumn(Random random, int count)
     {
         var kind = random.Next(7);
-        var writers = new[] { WriterOf(random, kind), WriterOf(random, kind) };
+        var writers = new[] { CreateCellGenerator(random, kind), CreateCellGenerator(random, kind) };
         return [.. Enumerable.Range(0, count).Select(_ => writers[random.Next(4) / 3]())];
     }
 
-    private static Func<string> WriterOf(Random random, int kind)
+    private static Func<string> CreateCellGenerator(Random random, int kind)
     {
         var format = Pick(random, kind switch { < 3 => NumberFormats, 3 => Pick(random, NumberFormats, ExponentFormats), _ => DateFormats });
         var zone = TimeSpan.FromHours(random.Next(2));
@@ -160,7 +160,7 @@ public class GuessedTypeTests
         }
     }
 
-    private static bool GivesBack(string[] cells, List<object?> values)
+    private static bool CanReproduceCells(string[] cells, List<object?> values)
     {
         return values[0] switch
         {

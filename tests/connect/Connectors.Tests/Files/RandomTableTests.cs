@@ -97,7 +97,7 @@ public class RandomTableTests(ITestOutputHelper output)
 
         public string? FindUnreportedDifference()
         {
-            if (Says("csv.file.charset") && !Says(Saved.Encoding.WebName))
+            if (NoticeContains("csv.file.charset") && !NoticeContains(Saved.Encoding.WebName))
             {
                 // The notice names a wrong character set, which may garble any cell.
                 return null;
@@ -106,14 +106,14 @@ public class RandomTableTests(ITestOutputHelper output)
             if (IsRejected)
             {
                 var hasOtherCells = Saved.HasPlaceholder || (Saved.UnitsLine ?? Saved.TotalsLine ?? Saved.FooterLine) is not null;
-                var isUnclear = Says("day and month are unclear") || Says("csv.decimal.char about");
+                var isUnclear = NoticeContains("day and month are unclear") || NoticeContains("csv.decimal.char about");
                 var hasCause = Saved.IsBroken || (HasSchema && (hasOtherCells || isUnclear));
-                return hasCause && Says(", line ") ? null : "refused without a cause";
+                return hasCause && NoticeContains(", line ") ? null : "refused without a cause";
             }
 
             if (Saved.IsBroken)
             {
-                return Says("more cells") || Says("csv.separator.char") ? null : "cells are shifted";
+                return NoticeContains("more cells") || NoticeContains("csv.separator.char") ? null : "cells are shifted";
             }
 
             var names = Table.Columns.Select(GetExpectedName);
@@ -122,7 +122,7 @@ public class RandomTableTests(ITestOutputHelper output)
             var hasFooter = Saved.FooterLine is not null && Records is [.., var last] && Rows.Of(last).Contains("Source", StringComparison.Ordinal);
             if (footers != (hasFooter ? 1 : 0) || !names.SequenceEqual(Records[0].Schema.Fields.Select(field => field.Name)))
             {
-                return Says("csv.first.row.as.header") ? null : "other names, or another number of rows";
+                return NoticeContains("csv.first.row.as.header") ? null : "other names, or another number of rows";
             }
 
             if (new[] { Saved.UnitsLine, Saved.TotalsLine, hasFooter ? Saved.FooterLine : null }
@@ -154,9 +154,9 @@ public class RandomTableTests(ITestOutputHelper output)
                 (null, "") => true,
                 _ => Equals(meant, read),
             };
-            return isSame || Says($"'{column}'") ? null : $"'{column}' has {Rows.Of(read)} ({read?.GetType().Name}) for {Rows.Of(meant)}";
+            return isSame || NoticeContains($"'{column}'") ? null : $"'{column}' has {Rows.Of(read)} ({read?.GetType().Name}) for {Rows.Of(meant)}";
         }
 
-        private bool Says(string words) => Notice.Contains(words, StringComparison.Ordinal);
+        private bool NoticeContains(string words) => Notice.Contains(words, StringComparison.Ordinal);
     }
 }

@@ -42,46 +42,46 @@ internal sealed class SavedTable
         {
             var title = Pick<string[]>(random, ["Sales report"], ["Sales report"], ["Exported", "2025-12-01"]);
             title = HasHeader && width > 2 ? title : ["Sales report"];
-            Write(OneIn(2) ? title : [.. title, .. new string[width - title.Length]]);
+            WriteRow(OneIn(2) ? title : [.. title, .. new string[width - title.Length]]);
             _text.Append(OneIn(2) ? _lineEnd : "");
         }
 
         if (HasHeader)
         {
-            Write(table.Columns.Select(column => column.Name));
+            WriteRow(table.Columns.Select(column => column.Name));
         }
 
         var hasNumbers = table.Columns.Skip(1).Any(column => column.IsNumber);
         if (HasHeader && hasNumbers && OneIn(12))
         {
-            UnitsLine = Write(table.Columns.Select((column, i) => i > 0 && column.IsNumber ? "kg" : ""));
+            UnitsLine = WriteRow(table.Columns.Select((column, i) => i > 0 && column.IsNumber ? "kg" : ""));
         }
 
         var gap = OneIn(8) ? (Row: random.Next(table.Rows.Count), Column: random.Next(1, width)) : (Row: -1, Column: 0);
         for (var row = 0; row < table.Rows.Count; row++)
         {
-            var cells = table.Rows[row].Select(Spell).ToArray();
+            var cells = table.Rows[row].Select(FormatCell).ToArray();
             if (row == gap.Row && table.Columns[gap.Column].Type != typeof(string))
             {
                 cells[gap.Column] = Pick(random, "-", "#DIV/0!", "?", "#VALUE!");
                 HasPlaceholder = true;
             }
 
-            Write(cells);
+            WriteRow(cells);
             _text.Append(OneIn(40) ? _lineEnd : "");
         }
 
         if (hasNumbers && OneIn(8))
         {
             var label = Pick(random, "Total", "Summe", "TOTAL:", "");
-            var totals = Enumerable.Range(1, width - 1).Select(i => table.Columns[i].IsNumber ? Spell(Sum(i)) : "");
-            TotalsLine = Write(totals.Prepend(label));
+            var totals = Enumerable.Range(1, width - 1).Select(i => table.Columns[i].IsNumber ? FormatCell(Sum(i)) : "");
+            TotalsLine = WriteRow(totals.Prepend(label));
         }
 
         if (OneIn(10))
         {
             _text.Append(_lineEnd);
-            FooterLine = Write(["Source: our shop"]);
+            FooterLine = WriteRow(["Source: our shop"]);
         }
 
         bool OneIn(int count) => !isPlain && random.Next(count) == 0;
@@ -108,17 +108,17 @@ internal sealed class SavedTable
 
     public int? FooterLine { get; }
 
-    private string Spell(object? cell) => cell switch
+    private string FormatCell(object? cell) => cell switch
     {
-        long number => Spell((decimal)number),
-        decimal number when number < 0 && _hasTrailingMinus => $"{Spell(-number)}-",
+        long number => FormatCell((decimal)number),
+        decimal number when number < 0 && _hasTrailingMinus => $"{FormatCell(-number)}-",
         decimal number => number.ToString($"{_numberFormat}{number.Scale}", _numbers),
         DateOnly date => date.ToString(_dates, CultureInfo.InvariantCulture),
         _ => cell?.ToString() ?? "",
     };
 
     /// <returns>The number of the line.</returns>
-    private int Write(IEnumerable<string?> cells)
+    private int WriteRow(IEnumerable<string?> cells)
     {
         _text.AppendJoin(_separator, cells.Select(cell => Quote(cell ?? ""))).Append(_lineEnd);
         return Text.AsSpan().Count('\n');

@@ -140,7 +140,7 @@ public class HttpFailureTests
     [InlineData("http://a/", "http://a:81/", false)]
     [InlineData("http://a:81/", "https://a/", false)]
     public void Secrets_go_to_the_service_that_they_are_for(string known, string other, bool isOne) =>
-        Assert.Equal(isOne, Addresses.AreOneService(new Uri(known), new Uri(other)));
+        Assert.Equal(isOne, Addresses.AreSameService(new Uri(known), new Uri(other)));
 
     [Theory]
     [InlineData("http://localhost:1/items?page=2", "names a next page at another service, http://localhost:1.")]

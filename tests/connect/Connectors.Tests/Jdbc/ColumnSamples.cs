@@ -26,9 +26,9 @@ internal sealed class ColumnSamples(string kind, int seed)
         "postgresql" =>
         [
             Of("BOOLEAN", ("true", true), ("false", false)),
-            Whole("SMALLINT", short.MinValue, short.MaxValue, number => (short)number),
-            Whole("INTEGER", int.MinValue, int.MaxValue, number => (int)number),
-            Whole("BIGINT", long.MinValue, long.MaxValue, number => number),
+            Integers("SMALLINT", short.MinValue, short.MaxValue, number => (short)number),
+            Integers("INTEGER", int.MinValue, int.MaxValue, number => (int)number),
+            Integers("BIGINT", long.MinValue, long.MaxValue, number => number),
             Decimals("NUMERIC(1000,0)", 1000, 0), Decimals("NUMERIC(65,30)", 65, 30), Decimals("NUMERIC(4,4)", 4, 4),
             Decimals("NUMERIC", 80, 38),
             Floats("REAL", float.NaN, float.PositiveInfinity, float.NegativeInfinity, float.Epsilon),
@@ -48,13 +48,13 @@ internal sealed class ColumnSamples(string kind, int seed)
         ],
         "mariadb" or "mysql" =>
         [
-            Whole("TINYINT", sbyte.MinValue, sbyte.MaxValue, number => (sbyte)number),
-            Whole("TINYINT UNSIGNED", 0, byte.MaxValue, number => (short)number),
-            Whole("SMALLINT", short.MinValue, short.MaxValue, number => (short)number),
-            Whole("MEDIUMINT", -8_388_608, 8_388_607, number => (int)number),
-            Whole("INT", int.MinValue, int.MaxValue, number => (int)number),
-            Whole("INT UNSIGNED", 0, uint.MaxValue, number => number),
-            Whole("BIGINT", long.MinValue, long.MaxValue, number => number),
+            Integers("TINYINT", sbyte.MinValue, sbyte.MaxValue, number => (sbyte)number),
+            Integers("TINYINT UNSIGNED", 0, byte.MaxValue, number => (short)number),
+            Integers("SMALLINT", short.MinValue, short.MaxValue, number => (short)number),
+            Integers("MEDIUMINT", -8_388_608, 8_388_607, number => (int)number),
+            Integers("INT", int.MinValue, int.MaxValue, number => (int)number),
+            Integers("INT UNSIGNED", 0, uint.MaxValue, number => number),
+            Integers("BIGINT", long.MinValue, long.MaxValue, number => number),
             Decimals("DECIMAL(65,0)", 65, 0), Decimals("DECIMAL(65,30)", 65, 30), Decimals("DECIMAL(4,4)", 4, 4),
             Floats("FLOAT"), Doubles("DOUBLE"), Texts("LONGTEXT", "a\0b"), Bytes("LONGBLOB"),
             Of("DATE", [
@@ -72,7 +72,7 @@ internal sealed class ColumnSamples(string kind, int seed)
         _ =>
         [
             Of("BOOLEAN", ("1", true), ("0", false)),
-            Whole("INTEGER", long.MinValue, long.MaxValue, number => number),
+            Integers("INTEGER", long.MinValue, long.MaxValue, number => number),
             Decimals("DECIMAL(15,4)", 15, 4),
             Of("REAL", ("0.5", 0.5), ("9e999", double.PositiveInfinity), ("-9e999", double.NegativeInfinity), ("16777215", 16777215d)),
             Texts("TEXT", "a\0b"), Bytes("BLOB"),
@@ -119,34 +119,34 @@ internal sealed class ColumnSamples(string kind, int seed)
         ("'9999-12-31 23:59:59.999'", new DateTime(9999, 12, 31, 22, 59, 59, 999)),
     ];
 
-    private IEnumerable<T> Some<T>(Func<T> draw) => Enumerable.Range(0, RandomValues).Select(_ => draw());
+    private IEnumerable<T> DrawValues<T>(Func<T> draw) => Enumerable.Range(0, RandomValues).Select(_ => draw());
 
-    private ColumnSample Whole(string type, long least, long max, Func<long, object> typed) =>
-        Of(type, new[] { least, max, 0 }.Concat(Some(() => _random.NextInt64(least, max))).Select(number => ($"{number}", (object?)typed(number))));
+    private ColumnSample Integers(string type, long least, long max, Func<long, object> typed) =>
+        Of(type, new[] { least, max, 0 }.Concat(DrawValues(() => _random.NextInt64(least, max))).Select(number => ($"{number}", (object?)typed(number))));
 
     private ColumnSample Decimals(string type, int precision, int scale)
     {
         var nines = new string('9', precision);
         return Of(type, new[] { nines, $"-{nines}", "0", "1" }
-            .Concat(Some(() => new string(_random.GetItems<char>("0123456789", _random.Next(1, precision + 1)))))
+            .Concat(DrawValues(() => new string(_random.GetItems<char>("0123456789", _random.Next(1, precision + 1)))))
             .Select(digits => BigDecimal.Parse(digits) with { Scale = scale })
             .Select(number => ($"'{number}'", (object?)number)));
     }
 
     private ColumnSample Floats(string type, params float[] more) => Of(type, new[] { 16_777_215f, 0.1f, float.MaxValue, float.MinValue }
         .Concat(more)
-        .Concat(Some(() => float.ScaleB(_random.NextSingle(), _random.Next(-100, 100))))
+        .Concat(DrawValues(() => float.ScaleB(_random.NextSingle(), _random.Next(-100, 100))))
         .Select(number => (string.Create(CultureInfo.InvariantCulture, $"'{(double)number}'"), (object?)number)));
 
     private ColumnSample Doubles(string type, params double[] more) => Of(type, new[] { 0.1 + 0.2, double.MaxValue, double.MinValue }
         .Concat(more)
-        .Concat(Some(() => double.ScaleB(_random.NextDouble(), _random.Next(-1000, 1000))))
+        .Concat(DrawValues(() => double.ScaleB(_random.NextDouble(), _random.Next(-1000, 1000))))
         .Select(number => (string.Create(CultureInfo.InvariantCulture, $"'{number}'"), (object?)number)));
 
     private ColumnSample Texts(string type, params string[] more) =>
         Of(type, new[] { "", " ", @"C:\temp\", "it's \"so\"\r\n", "\uFEFFmark", "😀", "@p0 ? $1" }
             .Concat(more)
-            .Concat(Some(() => string.Concat(_random.GetItems<string>(["\\", "'", "\"", "%", "ø", "😀", "\n", "\u001a", " "], 12))))
+            .Concat(DrawValues(() => string.Concat(_random.GetItems<string>(["\\", "'", "\"", "%", "ø", "😀", "\n", "\u001a", " "], 12))))
             .Select(text => (ToTextLiteral(text), (object?)text)));
 
     private string ToTextLiteral(string text)
@@ -156,18 +156,18 @@ internal sealed class ColumnSamples(string kind, int seed)
     }
 
     private ColumnSample Bytes(string type) => Of(type, new byte[][] { [], [0], [.. Enumerable.Range(0, 256).Select(number => (byte)number)] }
-        .Concat(Some(() => _random.GetItems<byte>([0, 0x22, 0x27, 0x5c, 0xff], 12)))
+        .Concat(DrawValues(() => _random.GetItems<byte>([0, 0x22, 0x27, 0x5c, 0xff], 12)))
         .Select(bytes => (kind == "postgresql" ? $"'\\x{Convert.ToHexString(bytes)}'" : $"x'{Convert.ToHexString(bytes)}'", (object?)bytes)));
 
     private ColumnSample Times(string type) => Of(type, [
         ("'24:00:00.000'", (int)DayMs),
-        .. new[] { 0, DayMs - 1 }.Concat(Some(() => _random.NextInt64(DayMs)))
+        .. new[] { 0, DayMs - 1 }.Concat(DrawValues(() => _random.NextInt64(DayMs)))
             .Select(ms => new TimeOnly(ms * TimeSpan.TicksPerMillisecond))
             .Select(time => (string.Create(CultureInfo.InvariantCulture, $"'{time:HH:mm:ss.fff}'"), (object?)time))]);
 
     private IEnumerable<int> Days(int first, int last) => new[] { first, last, FirstDay - 1, FirstDay, LastDay, LastDay + 1, 0, -1 }
-        .Concat(Some(() => _random.Next(first, last)))
-        .Concat(Some(() => _random.Next(first, Math.Min(last, LastDay))))
+        .Concat(DrawValues(() => _random.Next(first, last)))
+        .Concat(DrawValues(() => _random.Next(first, Math.Min(last, LastDay))))
         .Where(day => day >= first && day <= last);
 
     /// <summary>Has both moments at which Oslo's clocks showed 02:30 on 2024-10-27, and 02:30 UTC on the day when they skipped that time.</summary>

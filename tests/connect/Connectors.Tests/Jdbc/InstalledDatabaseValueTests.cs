@@ -26,18 +26,18 @@ public class InstalledDatabaseValueTests(DatabaseServers servers)
         await using var sink = await TestSink.StartAsync(database, ("auto.create", "true"));
 
         await sink.PutAsync(
-            [.. cells.Select((cell, id) => Record(id, new Struct(schema) { ["id"] = id, [cell.Column] = Typed(cell.Shape, cell.Value) }))]);
+            [.. cells.Select((cell, id) => Record(id, new Struct(schema) { ["id"] = id, [cell.Column] = ToRecordValue(cell.Shape, cell.Value) }))]);
 
         var rejected = sink.Rejected.ToDictionary(entry => (int)entry.Offset, entry => entry.Cause);
-        AssertNone(cells.Index().Where(entry => HasCapacity(kind, entry.Item.Shape, entry.Item.Value) == rejected.ContainsKey(entry.Index))
-            .Select(entry => $"{entry.Item.Shape} {Reasons.Show(entry.Item.Value)}: {rejected.GetValueOrDefault(entry.Index, "not refused")}"));
+        AssertNone(cells.Index().Where(entry => CanStore(kind, entry.Item.Shape, entry.Item.Value) == rejected.ContainsKey(entry.Index))
+            .Select(entry => $"{entry.Item.Shape} {Reasons.FormatValue(entry.Item.Value)}: {rejected.GetValueOrDefault(entry.Index, "not refused")}"));
         AssertNone(rejected.Where(pair => !pair.Value.Contains(cells[pair.Key].Column, StringComparison.Ordinal)
             && !pair.Value.Contains("out of range", StringComparison.Ordinal) && !pair.Value.Contains("0x00", StringComparison.Ordinal))
             .Select(pair => $"{cells[pair.Key]} is not named: {pair.Value}"));
         Assert.Empty(sink.Reported.Values.OfType<string>());
         var rows = await ReadAsync(database, "sales", cells.Count - rejected.Count);
         AssertNone(rows.Select(row => (Sent: cells[int.Parse($"{row["id"]}", CultureInfo.InvariantCulture)], Row: row))
-            .Where(entry => !DataValues.AreEqual(Typed(entry.Sent.Shape, entry.Sent.Value), As(entry.Sent.Shape, entry.Row[entry.Sent.Column])))
+            .Where(entry => !DataValues.AreEqual(ToRecordValue(entry.Sent.Shape, entry.Sent.Value), NarrowToShape(entry.Sent.Shape, entry.Row[entry.Sent.Column])))
             .Select(entry => $"{entry.Sent}: {JavaText.Of(entry.Row[entry.Sent.Column])}"));
     }
 
@@ -150,7 +150,7 @@ public class InstalledDatabaseValueTests(DatabaseServers servers)
         _ => false,
     };
 
-    private static bool HasCapacity(string kind, Shape shape, object value) => (kind, shape.Kind, value) switch
+    private static bool CanStore(string kind, Shape shape, object value) => (kind, shape.Kind, value) switch
     {
         ("duckdb" or "bare", _, string text) => !text.Contains('\0'),
         ("duckdb", Kind.Timestamp, long ms) => ms != long.MinValue && WideTime.OfMilliseconds(ms).Year < 294_248,
@@ -176,7 +176,7 @@ public class InstalledDatabaseValueTests(DatabaseServers servers)
     };
 
     /// <summary>A sample as a record has it.</summary>
-    private static object Typed(Shape shape, object value) => (shape.Kind, value) switch
+    private static object ToRecordValue(Shape shape, object value) => (shape.Kind, value) switch
     {
         (Kind.Int8, long number) => (sbyte)number,
         (Kind.Int16, long number) => (short)number,
@@ -188,12 +188,12 @@ public class InstalledDatabaseValueTests(DatabaseServers servers)
     };
 
     /// <summary>A database may have a wider type than the record.</summary>
-    private static object? As(Shape shape, object? read) => (shape.Kind, read) switch
+    private static object? NarrowToShape(Shape shape, object? read) => (shape.Kind, read) switch
     {
         (Kind.Boolean, BigDecimal number) => number.Unscaled.IsOne,
-        ( >= Kind.Int8 and <= Kind.Int64, not null) => Typed(shape, long.Parse(JavaText.Of(read), CultureInfo.InvariantCulture)),
+        ( >= Kind.Int8 and <= Kind.Int64, not null) => ToRecordValue(shape, long.Parse(JavaText.Of(read), CultureInfo.InvariantCulture)),
         (Kind.Date, DateTime time) => DateOnly.FromDateTime(time),
-        (Kind.Time, DateTime time) => Typed(shape, ((WideTime)time).Milliseconds),
+        (Kind.Time, DateTime time) => ToRecordValue(shape, ((WideTime)time).Milliseconds),
         _ => read,
     };
 

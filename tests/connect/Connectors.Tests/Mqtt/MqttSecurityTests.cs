@@ -12,9 +12,9 @@ public sealed class MqttSecurityTests : IDisposable
 
     public MqttSecurityTests()
     {
-        using var root = Certificate("the root", null);
-        using var server = Certificate("the server", root);
-        using var reader = Certificate("the reader", root);
+        using var root = CreateCertificate("the root", null);
+        using var server = CreateCertificate("the server", root);
+        using var reader = CreateCertificate("the reader", root);
         File.WriteAllText(PathOf("root.pem"), root.ExportCertificatePem());
         File.WriteAllText(PathOf("server.pem"), server.ExportCertificatePem());
         File.WriteAllText(PathOf("server.key"), server.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem());
@@ -117,7 +117,7 @@ public sealed class MqttSecurityTests : IDisposable
         new(() => new MqttSourceConnector(), [("mqtt.server.uri", $"ssl://127.0.0.1:{broker.Port}"), ("mqtt.topics", "heat"), .. settings]);
 
     /// <param name="issuer">Null for one that signs others.</param>
-    private static X509Certificate2 Certificate(string name, X509Certificate2? issuer)
+    private static X509Certificate2 CreateCertificate(string name, X509Certificate2? issuer)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256);

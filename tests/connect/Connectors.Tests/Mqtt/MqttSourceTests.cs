@@ -58,7 +58,7 @@ public class MqttSourceTests
             ])
         { HoldsBack = true };
         await source.StartAsync();
-        await SubscribedAsync(broker, source, "heat");
+        await WaitForSubscriptionAsync(broker, source, "heat");
         await PublishAsync(broker, qos, "1", "2", "3");
         Assert.Equal(["1", "2", "3"], (await source.ReadAsync(3)).Select(TextOf));
         await source.ArriveAsync(1);
@@ -88,7 +88,7 @@ public class MqttSourceTests
             ])
         { HoldsBack = true };
         await source.StartAsync();
-        await SubscribedAsync(broker, source, "heat");
+        await WaitForSubscriptionAsync(broker, source, "heat");
         await PublishAsync(broker, qos, "1", "2", "3");
         Assert.Equal(["1", "2", "3"], (await source.ReadAsync(3)).Select(TextOf));
 
@@ -110,7 +110,7 @@ public class MqttSourceTests
         const int Count = Inbox.MaxMessages + 1000;
         using var broker = new Mosquitto("allow_anonymous true\nmax_inflight_messages 0");
         await using var source = await Source(broker, ("mqtt.topics", "heat"), ("mqtt.qos", "1")).StartAsync();
-        await SubscribedAsync(broker, source, "heat");
+        await WaitForSubscriptionAsync(broker, source, "heat");
 
         await broker.PublishAsync("heat", [.. Enumerable.Range(0, Count).Select(number => number.ToString(CultureInfo.InvariantCulture))]);
         var texts = (await source.ReadAsync(Count)).Select(TextOf);
@@ -160,7 +160,7 @@ public class MqttSourceTests
         using var broker = new Mosquitto();
         await using var source = await Source(broker, ("mqtt.topics", "heat,noise"), ("mqtt.qos", "1"), ("mqtt.clean.session.enabled", "false"))
             .StartAsync();
-        await SubscribedAsync(broker, source, "heat");
+        await WaitForSubscriptionAsync(broker, source, "heat");
 
         source.Change("mqtt.topics", "heat");
         await source.RestartAsync();
@@ -194,7 +194,7 @@ public class MqttSourceTests
         new(() => new MqttSourceConnector(), [("mqtt.server.uri", broker.Address), .. settings]);
 
     /// <summary>Messages before the subscription would be lost. A first message proves that it exists.</summary>
-    private static async Task SubscribedAsync(Mosquitto broker, RunningSource source, string topic)
+    private static async Task WaitForSubscriptionAsync(Mosquitto broker, RunningSource source, string topic)
     {
         await broker.UntilLoggedAsync("SUBSCRIBE from");
         await broker.PublishAsync(topic, "first");

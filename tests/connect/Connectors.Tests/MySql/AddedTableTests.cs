@@ -111,7 +111,7 @@ public sealed class AddedTableTests(DatabaseServers servers)
         var database = servers.Create("mariadb");
         database.Run("CREATE TABLE t (k TIMESTAMP(3) PRIMARY KEY)", "INSERT INTO t VALUES (0)");
 
-        Assert.Equal(database.Query("SELECT CAST(k AS CHAR) FROM t"), [StoredValues.Timestamp(new ByteReader(new byte[6]), digits: 3)]);
+        Assert.Equal(database.Query("SELECT CAST(k AS CHAR) FROM t"), [StoredValues.ReadTimestamp(new ByteReader(new byte[6]), digits: 3)]);
     }
 
     private static Task AddLateAsync(CapturedServer db)

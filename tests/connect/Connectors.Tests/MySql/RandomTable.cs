@@ -72,7 +72,7 @@ internal sealed class RandomTable
         {
             _rows.Add(++_counter);
             var (first, second) = _keyOf(_counter);
-            var values = string.Concat(_columns.Select(column => $", {ValueOf(column.Type)}"));
+            var values = string.Concat(_columns.Select(column => $", {PickValue(column.Type)}"));
             text.Append(CultureInfo.InvariantCulture, $"{(i > 0 ? ", " : "")}({_counter}, {first}, {second}{values})");
         }
 
@@ -90,7 +90,7 @@ internal sealed class RandomTable
             2 => $"DELETE FROM {Name} WHERE uid BETWEEN {uid} AND {uid + _random.Next(3)}",
             3 or 4 => MoveKey(uid),
             5 => $"UPDATE {Name} SET note = CONCAT(uid, '-{++_counter}') WHERE uid % 4 = {uid % 4}",
-            _ => $"UPDATE {Name} SET {name} = {ValueOf(type)}, note = '{++_counter}' WHERE uid = {uid}",
+            _ => $"UPDATE {Name} SET {name} = {PickValue(type)}, note = '{++_counter}' WHERE uid = {uid}",
         };
     }
 
@@ -154,5 +154,5 @@ internal sealed class RandomTable
         return $"{_columns[^1].Name} {Types[_columns[^1].Type].Type}{(_random.Next(6) == 0 ? " INVISIBLE" : "")}";
     }
 
-    private string ValueOf(int type) => _random.Next(5) == 0 ? "NULL" : Types[type].Values[_random.Next(Types[type].Values.Length)];
+    private string PickValue(int type) => _random.Next(5) == 0 ? "NULL" : Types[type].Values[_random.Next(Types[type].Values.Length)];
 }

@@ -18,13 +18,13 @@ public sealed class ClickHouseOutageTests(ClickHouseProcess server) : IClassFixt
     {
         using var link = new FaultyLink(server.Port);
 
-        await OutageScenario.RunAsync(await CreateAsync(link.Port, link), outage, seed);
+        await OutageScenario.RunAsync(await CreateTargetAsync(link.Port, link), outage, seed);
     }
 
     [SkippableFact]
     public async Task A_batch_that_a_view_fails_is_not_sent_again_until_the_view_is_changed()
     {
-        var target = await CreateAsync(server.Port);
+        var target = await CreateTargetAsync(server.Port);
         var database = target.Database;
         await server.RunAsync($"CREATE MATERIALIZED VIEW {database}.view {Engine} AS SELECT intDiv(1, id - 5) AS n FROM {database}.orders");
         await server.RunAsync($"CREATE TABLE {database}.others (id Int32) {Engine}");
@@ -49,7 +49,7 @@ public sealed class ClickHouseOutageTests(ClickHouseProcess server) : IClassFixt
     [SkippableFact]
     public async Task A_server_with_small_blocks_gets_each_row_once()
     {
-        var target = await CreateAsync(server.Port);
+        var target = await CreateTargetAsync(server.Port);
         await using var sink = await RunningSink.StartAsync(
             target.Connector, [.. target.Settings, ("clickhouseSettings", "max_insert_block_size=4,min_insert_block_size_rows=1")]);
 
@@ -87,7 +87,7 @@ public sealed class ClickHouseOutageTests(ClickHouseProcess server) : IClassFixt
         Assert.Equal(Enumerable.Range(0, 300).Select(id => $$"""{"id":{{id}}}"""), written.Values.SelectMany(rows => rows));
     }
 
-    private async Task<Target> CreateAsync(int port, FaultyLink? link = null)
+    private async Task<Target> CreateTargetAsync(int port, FaultyLink? link = null)
     {
         server.Start();
         var database = $"shop{Guid.NewGuid():N}";

@@ -57,7 +57,7 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
         database.Run(table);
         await using var sink = await TestSink.StartAsync(database);
 
-        await sink.PutAsync(Sales(0, 1, 2, 1, 4, 5));
+        await sink.PutAsync(CreateSales(0, 1, 2, 1, 4, 5));
 
         Assert.Equal([3], sink.Rejected.Select(rejected => rejected.Offset));
         Assert.Equal(["0", "1", "2", "4", "5"], database.Query("SELECT id FROM sales ORDER BY id"));
@@ -71,7 +71,7 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
         await using var sink = await TestSink.StartAsync(database);
         sink.EndsOnErrors = true;
 
-        await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Sales(0, 1, 2, 3, 4, 0, 6, 6)));
+        await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(CreateSales(0, 1, 2, 3, 4, 0, 6, 6)));
 
         Assert.Equal([5], sink.Rejected.Select(rejected => rejected.Offset));
         Assert.Empty(database.Query("SELECT id FROM sales"));
@@ -89,12 +89,12 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
         database.Run(table);
         await using var sink = await TestSink.StartAsync(database);
 
-        await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Sales(0, 1)));
+        await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(CreateSales(0, 1)));
 
         Assert.Empty(sink.Rejected);
     }
 
-    private static SinkRecord[] Sales(params long[] ids) =>
+    private static SinkRecord[] CreateSales(params long[] ids) =>
     [
         .. ids.Select((id, offset) =>
             new SinkRecord(new RecordOrigin("sales", 0, offset), null, null, null, new Dictionary<object, object?> { ["id"] = id })),
@@ -142,14 +142,14 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
             return Task.FromResult(outage switch
             {
                 Outage.ReadOnly => Run($"{alter} SET default_transaction_read_only = on", $"BEGIN READ WRITE; {alter} RESET ALL; COMMIT", []),
-                Outage.Full => Trigger("RAISE disk_full"),
-                Outage.Slow => Trigger("PERFORM pg_cancel_backend(pg_backend_pid()); PERFORM pg_sleep(600)"),
+                Outage.Full => BeginTriggerOutage("RAISE disk_full"),
+                Outage.Slow => BeginTriggerOutage("PERFORM pg_cancel_backend(pg_backend_pid()); PERFORM pg_sleep(600)"),
                 Outage.Gone => _link.Begin(outage),
-                _ => Trigger("RAISE insufficient_privilege"),
+                _ => BeginTriggerOutage("RAISE insufficient_privilege"),
             });
         }
 
-        private ActiveOutage Trigger(string body) => Run(
+        private ActiveOutage BeginTriggerOutage(string body) => Run(
             $"CREATE FUNCTION outage() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN {body}; END $$; "
             + "CREATE TRIGGER outage BEFORE INSERT ON orders FOR EACH ROW EXECUTE FUNCTION outage()",
             "DROP TRIGGER outage ON orders");
@@ -193,12 +193,12 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
 
             // A table that has no row numbers left gives the error of a full disk.
             Outage.Full => Run($"UPDATE sqlite_sequence SET seq = {long.MaxValue}", "UPDATE sqlite_sequence SET seq = 0"),
-            Outage.Slow => Lock(),
+            Outage.Slow => LockDatabase(),
             Outage.Gone => new ActiveOutage(() => Task.CompletedTask, [("connection.url", $"{Url}.unmounted/orders.db")]),
             _ => Run("CREATE TRIGGER outage BEFORE INSERT ON orders BEGIN SELECT RAISE(ABORT, 'closed'); END", "DROP TRIGGER outage"),
         });
 
-        private ActiveOutage Lock()
+        private ActiveOutage LockDatabase()
         {
             var other = new Microsoft.Data.Sqlite.SqliteConnection($"Data Source={Path};Pooling=false");
             other.Open();

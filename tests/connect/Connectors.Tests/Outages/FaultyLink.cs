@@ -25,14 +25,14 @@ internal sealed class FaultyLink : IDisposable
     /// <summary>Closes all connections. New ones are closed at once for <see cref="Outage.Gone"/>, and otherwise get no response.</summary>
     public ActiveOutage Begin(Outage outage, (string Name, string Value)[]? settings = null)
     {
-        Switch(outage);
+        SetOutageAndCloseClients(outage);
         return new ActiveOutage(EndAsync, settings);
     }
 
     public void Dispose()
     {
         _ending.Cancel();
-        Switch(Outage.Gone);
+        SetOutageAndCloseClients(Outage.Gone);
         _listener.Dispose();
         _ending.Dispose();
     }
@@ -40,14 +40,14 @@ internal sealed class FaultyLink : IDisposable
     /// <summary>Closes the connections that wait to be accepted, so that no request is forwarded after its client has given it up.</summary>
     private async Task EndAsync()
     {
-        Switch(Outage.Gone);
+        SetOutageAndCloseClients(Outage.Gone);
         using var last = new TcpClient();
         await last.ConnectAsync(IPAddress.Loopback, Port);
         Assert.Equal(0, await last.GetStream().ReadAsync(new byte[1], Wait.Token()));
-        Switch(null);
+        SetOutageAndCloseClients(null);
     }
 
-    private void Switch(Outage? outage)
+    private void SetOutageAndCloseClients(Outage? outage)
     {
         lock (_clients)
         {

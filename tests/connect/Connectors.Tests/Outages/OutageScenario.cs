@@ -49,7 +49,7 @@ internal sealed class OutageScenario(SinkTarget target)
         var active = await target.BeginAsync(outage);
         try
         {
-            await UseAsync(active.Settings);
+            await UseSettingsAsync(active.Settings);
             _pending = records;
             Assert.NotNull(await TryPutAsync());
             if (outage != Outage.Slow)
@@ -62,7 +62,7 @@ internal sealed class OutageScenario(SinkTarget target)
             await active.EndAsync();
         }
 
-        await UseAsync(null);
+        await UseSettingsAsync(null);
     }
 
     private async Task PutAsync(List<SinkRecord> records)
@@ -99,7 +99,7 @@ internal sealed class OutageScenario(SinkTarget target)
         }
     }
 
-    private async Task UseAsync((string Name, string Value)[]? settings)
+    private async Task UseSettingsAsync((string Name, string Value)[]? settings)
     {
         if (settings != _settings)
         {

@@ -22,16 +22,16 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
         database.Run(Publish);
         for (var kill = 1; kill <= 3; kill++)
         {
-            await driver.PollUntilAsync(() => RowsOf(driver).Count > kill * 500);
+            await driver.PollUntilAsync(() => GetSnapshotRecords(driver).Count > kill * 500);
             database.Run($"INSERT INTO t VALUES ({kill})", "UPDATE later SET n = n + 1 WHERE id % 10 = 0");
             await driver.KillAsync();
         }
 
-        await ExpectAsync(database, driver, "later");
-        var rows = RowsOf(driver).ConvertAll(row => (int)((Struct)row.Key!)["id"]!);
+        await PollUntilTopicsMatchTablesAsync(database, driver, "later");
+        var rows = GetSnapshotRecords(driver).ConvertAll(row => (int)((Struct)row.Key!)["id"]!);
         Assert.Equal(rows.Distinct().Order(), rows);
-        Assert.All(RowsOf(driver), row => Assert.Equal("incremental", ((Struct)((Struct)row.Value!)["source"]!)["snapshot"]));
-        Assert.True(driver.Records.FindIndex(record => record.Topic == "shop.public.t") < driver.Records.IndexOf(RowsOf(driver)[^1]));
+        Assert.All(GetSnapshotRecords(driver), row => Assert.Equal("incremental", ((Struct)((Struct)row.Value!)["source"]!)["snapshot"]));
+        Assert.True(driver.Records.FindIndex(record => record.Topic == "shop.public.t") < driver.Records.IndexOf(GetSnapshotRecords(driver)[^1]));
         // No record of a key is older than the one before it.
         Assert.All(
             driver.Records.Where(record => record.Topic == "shop.public.later").Select(record => (Struct)((Struct)record.Value!)["after"]!)
@@ -49,7 +49,7 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
 
         database.Run(Publish);
 
-        await ExpectAsync(database, driver, "later");
+        await PollUntilTopicsMatchTablesAsync(database, driver, "later");
         Assert.Single(driver.Records);
     }
 
@@ -67,8 +67,8 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
             "CREATE TABLE staged (id INT PRIMARY KEY); INSERT INTO staged VALUES (1); ALTER TABLE staged RENAME TO swapped",
             "CREATE UNLOGGED TABLE unlogged (id INT PRIMARY KEY); INSERT INTO unlogged VALUES (1); ALTER TABLE unlogged SET LOGGED");
 
-        await ExpectAsync(database, driver, "created", "swapped", "unlogged");
-        Assert.Equal(["shop.public.swapped", "shop.public.unlogged"], RowsOf(driver).Select(row => row.Topic).Order());
+        await PollUntilTopicsMatchTablesAsync(database, driver, "created", "swapped", "unlogged");
+        Assert.Equal(["shop.public.swapped", "shop.public.unlogged"], GetSnapshotRecords(driver).Select(row => row.Topic).Order());
     }
 
     [SkippableFact]
@@ -85,7 +85,7 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
         await driver.PollUntilAsync(() => driver.Records.Count > 0);
         CapturedDatabase.Run(writer, "COMMIT");
 
-        await ExpectAsync(database, driver, "later");
+        await PollUntilTopicsMatchTablesAsync(database, driver, "later");
     }
 
     [SkippableFact]
@@ -104,7 +104,7 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
         Assert.Equal(3, driver.Records.Count);
         database.Run("GRANT SELECT ON later TO few_rights");
 
-        await ExpectAsync(database, driver, "later");
+        await PollUntilTopicsMatchTablesAsync(database, driver, "later");
     }
 
     [SkippableFact]
@@ -132,7 +132,7 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
 
         database.Run("ALTER PUBLICATION dbz_publication DROP TABLE t; INSERT INTO t VALUES (1); ALTER PUBLICATION dbz_publication ADD TABLE t");
 
-        await ExpectAsync(database, driver, "t");
+        await PollUntilTopicsMatchTablesAsync(database, driver, "t");
     }
 
     [SkippableFact]
@@ -156,8 +156,8 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
         await database.StartAsync();
 
         var driver = new KillDriver(database, new Random(1), isExactlyOnce: true);
-        await ExpectAsync(database, driver, "altered", "swapped");
-        Assert.Equal(["shop.public.altered", "shop.public.swapped"], RowsOf(driver).Select(row => row.Topic).Order());
+        await PollUntilTopicsMatchTablesAsync(database, driver, "altered", "swapped");
+        Assert.Equal(["shop.public.altered", "shop.public.swapped"], GetSnapshotRecords(driver).Select(row => row.Topic).Order());
     }
 
     [SkippableTheory]
@@ -178,7 +178,7 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
         var last = Assert.Single(await database.ReadAsync(1));
         await database.RestartAsync(last.SourceOffset);
 
-        await ExpectAsync(database, new KillDriver(database, new Random(1), isExactlyOnce: true), "t");
+        await PollUntilTopicsMatchTablesAsync(database, new KillDriver(database, new Random(1), isExactlyOnce: true), "t");
     }
 
     [SkippableFact]
@@ -212,7 +212,7 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
 
         await database.StartAsync();
 
-        await driver.PollUntilAsync(() => RowsOf(driver).Count > 0);
+        await driver.PollUntilAsync(() => GetSnapshotRecords(driver).Count > 0);
         Assert.Equal(["shop.public.later", "shop.public.renamed"], driver.Records.Select(record => record.Topic));
     }
 
@@ -230,7 +230,7 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
         database.Settings.Remove("table.exclude.list");
         await database.RestartAsync();
 
-        await ExpectAsync(database, driver, "t");
+        await PollUntilTopicsMatchTablesAsync(database, driver, "t");
     }
 
     [SkippableFact]
@@ -275,7 +275,7 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
         return new KillDriver(database, new Random(1), isExactlyOnce: true);
     }
 
-    private static Task ExpectAsync(CapturedDatabase database, KillDriver driver, params string[] tables)
+    private static Task PollUntilTopicsMatchTablesAsync(CapturedDatabase database, KillDriver driver, params string[] tables)
     {
         var expected = tables.ToDictionary(table => table, table => database.Query($"SELECT * FROM {table} ORDER BY id"));
         return driver.PollUntilAsync(
@@ -287,5 +287,5 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
 
     private static string Show(KillDriver driver, string table) => SnapshotMigrationTests.Show(driver, table);
 
-    private static List<SourceRecord> RowsOf(KillDriver driver) => driver.Records.FindAll(record => (record.Value as Struct)?["op"] is "r");
+    private static List<SourceRecord> GetSnapshotRecords(KillDriver driver) => driver.Records.FindAll(record => (record.Value as Struct)?["op"] is "r");
 }

@@ -61,10 +61,10 @@ internal sealed class RandomTables : IDisposable
         }
         else if (table.HasChild)
         {
-            Try($"CREATE TABLE {name}_child ({key}) INHERITS ({name}); {Insert(table, $"{name}_child", 0, 10)}");
+            Try($"CREATE TABLE {name}_child ({key}) INHERITS ({name}); {BuildInsert(table, $"{name}_child", 0, 10)}");
         }
 
-        Try(Insert(table, name, 0, _random.Next(80)));
+        Try(BuildInsert(table, name, 0, _random.Next(80)));
         return name;
     }
 
@@ -104,7 +104,7 @@ internal sealed class RandomTables : IDisposable
                 Try($"VACUUM FULL {name}");
                 break;
             case 2:
-                Try($"TRUNCATE {name}; {Insert(table, name, 0, 30)}");
+                Try($"TRUNCATE {name}; {BuildInsert(table, name, 0, 30)}");
                 break;
             case 3 when Try($"ALTER TABLE {name} ADD {fresh} INT NOT NULL DEFAULT {(_random.Next(2) == 0 ? "7" : "random() * 100")}"):
                 table.Added.Push(fresh);
@@ -127,7 +127,7 @@ internal sealed class RandomTables : IDisposable
             case 9 when table.IsPartitioned:
                 var partition = $"{name}_p{_names}";
                 var first = _names * 1000;
-                Try($"CREATE TABLE staged (LIKE {name} INCLUDING ALL); {Insert(table, "staged", first, 20)}; "
+                Try($"CREATE TABLE staged (LIKE {name} INCLUDING ALL); {BuildInsert(table, "staged", first, 20)}; "
                     + $"ALTER TABLE staged RENAME TO {partition}; "
                     + $"ALTER TABLE {name} ATTACH PARTITION {partition} FOR VALUES FROM ({first}) TO ({first + 1000})");
                 break;
@@ -189,7 +189,7 @@ internal sealed class RandomTables : IDisposable
         var some = $"row_id % 11 = {_random.Next(11)}";
         return _random.Next(6) switch
         {
-            0 => Insert(table, name, _random.Next(150), _random.Next(1, 12)),
+            0 => BuildInsert(table, name, _random.Next(150), _random.Next(1, 12)),
             1 => $"DELETE FROM {name} WHERE {some}",
             2 => $"UPDATE {name} SET large = {Large} WHERE {some}",
             3 => $"UPDATE {name} SET ({string.Join(", ", table.KeyNames)}) = (SELECT {table.Values} FROM (SELECT {_random.Next(400)} AS x) s) "
@@ -198,7 +198,7 @@ internal sealed class RandomTables : IDisposable
         };
     }
 
-    private static string Insert(Table table, string into, int first, int count) =>
+    private static string BuildInsert(Table table, string into, int first, int count) =>
         $"INSERT INTO {into} ({string.Join(", ", table.KeyNames)}, large, {table.Number}) "
         + $"SELECT {table.Values}, CASE WHEN x % 2 = 0 THEN {Large} END, x "
         + $"FROM generate_series({first}, {first + count - 1}) x ON CONFLICT DO NOTHING";

@@ -20,16 +20,16 @@ public sealed class BucketContractTests(TestStores stores)
         using var bucket = store.Open("some/where/");
         foreach (var (name, length) in new[] { ("a/1", 9), ("a/1", 5), ("a/empty", 0), (Odd, 3), ("ab", 1) })
         {
-            await bucket.PutAsync(name, new MemoryStream(BytesOf(length)), default);
+            await bucket.PutAsync(name, new MemoryStream(CreateRandomBytes(length)), default);
         }
 
         var piece = new byte[3];
         Assert.Equal(3, await bucket.ReadAsync("a/1", 1, piece, default));
-        Assert.Equal(BytesOf(5)[1..4], piece);
+        Assert.Equal(CreateRandomBytes(5)[1..4], piece);
         Assert.Equal(1, await bucket.ReadAsync("a/1", 4, piece, default));
         Assert.Equal(0, await bucket.ReadAsync("a/1", 5, piece, default));
         Assert.Empty((await bucket.FindAsync("a/empty", default))!.Bytes);
-        Assert.Equal(BytesOf(3), (await bucket.FindAsync(Odd, default))!.Bytes);
+        Assert.Equal(CreateRandomBytes(3), (await bucket.FindAsync(Odd, default))!.Bytes);
         Assert.Null(await bucket.FindAsync("missing", default));
         await Assert.ThrowsAsync<FileNotFoundException>(() => bucket.ReadAsync("missing", 0, piece, default));
 
@@ -49,7 +49,7 @@ public sealed class BucketContractTests(TestStores stores)
     public async Task An_object_in_parts_appears_whole_or_not_at_all(string kind)
     {
         using var bucket = (await stores.CreateAsync(kind)).Open("");
-        var bytes = BytesOf(ObjectUpload.MinPartBytes + 1000);
+        var bytes = CreateRandomBytes(ObjectUpload.MinPartBytes + 1000);
         await using (var upload = bucket.Upload("large", ObjectUpload.MinPartBytes + 1))
         {
             await upload.WriteAsync(bytes);
@@ -128,7 +128,7 @@ public sealed class BucketContractTests(TestStores stores)
         Assert.Equal("{\"id\":0}\n{\"id\":1}\n", await text.ReadToEndAsync());
     }
 
-    private static byte[] BytesOf(int length)
+    private static byte[] CreateRandomBytes(int length)
     {
         var bytes = new byte[length];
         new Random(length).NextBytes(bytes);

@@ -71,7 +71,7 @@ public sealed class ChecksumAndRegionTests
         await using var store = await TestService.StartAsync(request => RegionOf(request) == region ? Success(request) : named switch
         {
             "in a header" => Error(301, "PermanentRedirect") with { Headers = [("x-amz-bucket-region", region)] },
-            "in the message" => Expecting(region),
+            "in the message" => CreateWrongRegionError(region),
             _ => Error(403, "SignatureDoesNotMatch"),
         });
         await using var sink = await StartAsync(store);
@@ -134,7 +134,7 @@ public sealed class ChecksumAndRegionTests
     public async Task A_store_that_always_names_another_region_ends_the_task()
     {
         var results = 0;
-        await using var store = await TestService.StartAsync(_ => Expecting($"r{++results}"));
+        await using var store = await TestService.StartAsync(_ => CreateWrongRegionError($"r{++results}"));
         await using var sink = await StartAsync(store);
 
         var error = await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Records.Range(0, 1)));
@@ -195,7 +195,7 @@ public sealed class ChecksumAndRegionTests
     /// <summary>The signature has <c>Credential=id/date/region/s3/aws4_request</c>.</summary>
     private static string RegionOf(TestRequest request) => request.Headers["Authorization"].Split('/')[2];
 
-    private static TestResponse Expecting(string region) =>
+    private static TestResponse CreateWrongRegionError(string region) =>
         Error(400, "AuthorizationHeaderMalformed", $"The authorization header is malformed; the region is wrong; expecting '{region}'.");
 
     private static TestResponse Error(int status, string code, string message = "As the test wants it.") =>

@@ -42,19 +42,19 @@ internal sealed class GcsMock
 
     public async Task<TestResponse> RespondAsync(TestRequest request)
     {
-        var parts = request.Query("uploadType") == "multipart" ? await PartsOfAsync(request) : [];
+        var parts = request.Query("uploadType") == "multipart" ? await ReadPartsAsync(request) : [];
         lock (_objects)
         {
             var response = request.Path.Split('?')[0].Replace("/upload/", "/", StringComparison.Ordinal).Split('/', 7) switch
             {
                 _ when !IsSigned(request) => Error(401, "Invalid Credentials"),
                 ["", "storage", "v1", "b", not Bucket, ..] => Error(404, "The specified bucket does not exist."),
-                [.., "o"] when request.Query("upload_id") is { } id => Continue(id, request),
+                [.., "o"] when request.Query("upload_id") is { } id => ContinueUpload(id, request),
                 [.., "o"] when request.Method == "GET" => List(request),
                 [.., "o"] when parts is [var about, var bytes] && JsonNode.Parse(about) is { } json =>
                     Store((string)json["name"]!, bytes, (string?)json["md5Hash"], request.Query("ifGenerationMatch")),
-                [.., "o"] => Begin(request),
-                [.., "o", _] => Touch(Uri.UnescapeDataString(request.Target.Split('?')[0].Split('/')[^1]), request),
+                [.., "o"] => BeginUpload(request),
+                [.., "o", _] => GetOrDeleteObject(Uri.UnescapeDataString(request.Target.Split('?')[0].Split('/')[^1]), request),
                 _ => Error(400, "No such request."),
             };
             return After(request) ?? response;
@@ -75,7 +75,7 @@ internal sealed class GcsMock
         }
     }
 
-    private static async Task<List<byte[]>> PartsOfAsync(TestRequest request)
+    private static async Task<List<byte[]>> ReadPartsAsync(TestRequest request)
     {
         var boundary =
             MediaTypeHeaderValue.Parse(request.Headers["Content-Type"]).Parameters.Single(parameter => parameter.Name == "boundary").Value!;
@@ -107,14 +107,14 @@ internal sealed class GcsMock
         return new TestResponse("{}");
     }
 
-    private TestResponse Begin(TestRequest request)
+    private TestResponse BeginUpload(TestRequest request)
     {
         var id = Guid.NewGuid().ToString("N");
         Uploads[id] = ((string)JsonNode.Parse(request.Body)!["name"]!, new MemoryStream());
         return new TestResponse("", 200, null, ("Location", $"http://{request.Headers["Host"]}{request.Path}&upload_id={id}"));
     }
 
-    private TestResponse Continue(string id, TestRequest request)
+    private TestResponse ContinueUpload(string id, TestRequest request)
     {
         if (request.Method == "DELETE")
         {
@@ -159,7 +159,7 @@ internal sealed class GcsMock
         return new TestResponse(JsonSerializer.Serialize(new { items = page, nextPageToken }));
     }
 
-    private TestResponse Touch(string name, TestRequest request)
+    private TestResponse GetOrDeleteObject(string name, TestRequest request)
     {
         if (!_objects.TryGetValue(name, out var found))
         {

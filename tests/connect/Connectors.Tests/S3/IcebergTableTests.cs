@@ -16,7 +16,7 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
 
     private IcebergReader Table => new(_bucket);
 
-    public async Task InitializeAsync() => Use(await stores.CreateAsync(_mock));
+    public async Task InitializeAsync() => UseStore(await stores.CreateAsync(_mock));
 
     public Task DisposeAsync()
     {
@@ -29,7 +29,7 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
     public async Task A_task_that_starts_behind_the_table_and_cuts_other_objects_adds_each_record_once(string store)
     {
         Skip.IfNot(store == TestStores.Google || TestProfile.IsNightly, "it starts a server; PROFILE=nightly has it");
-        Use(await stores.CreateAsync(store));
+        UseStore(await stores.CreateAsync(store));
         await using (var first = await StartAsync(3))
         {
             await first.PutAsync(Records.Range(0, 7));
@@ -87,7 +87,7 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
     public async Task Tasks_that_commit_at_the_same_time_lose_nothing(string store)
     {
         Skip.If(store == TestStores.Amazon && !ObjectServer.IsMinio, ServerProcess.Missing("MinIO"));
-        Use(await stores.CreateAsync(store));
+        UseStore(await stores.CreateAsync(store));
         await Task.WhenAll(Enumerable.Range(0, 3).Select(partition => Task.Run(async () =>
         {
             await using var sink = await StartAsync(2, ("tasks.max", "3"));
@@ -234,7 +234,7 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
     public async Task Trino_reads_every_type_through_changes_of_the_schema_and_at_an_earlier_snapshot()
     {
         Skip.IfNot(TrinoServer.IsInstalled && ObjectServer.IsMinio, ServerProcess.Missing("Trino with MinIO"));
-        Use(await stores.CreateAsync(TestStores.Amazon));
+        UseStore(await stores.CreateAsync(TestStores.Amazon));
         await WriteEveryTypeAsync();
         using var trino = await IcebergReader.StartTrinoAsync(_store);
 
@@ -334,7 +334,7 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
         }
     }
 
-    private void Use(TestStore store)
+    private void UseStore(TestStore store)
     {
         _bucket?.Dispose();
         _bucket = store.Open("");

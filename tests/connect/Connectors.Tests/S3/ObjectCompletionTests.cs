@@ -27,7 +27,7 @@ public sealed class ObjectCompletionTests(TestStores stores)
     {
         using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(bucket, ("rotate.interval.ms", "60000"), ("flush.size", "100"));
-        await sink.PutAsync(At(0, 0), At(1, 59), At(2, 60), At(3, 61));
+        await sink.PutAsync(CreateRecordAt(0, 0), CreateRecordAt(1, 59), CreateRecordAt(2, 60), CreateRecordAt(3, 61));
         Assert.Equal(2, await sink.CommitAsync(4));
         Assert.Equal([0, 1], await bucket.NumbersAsync());
     }
@@ -39,7 +39,7 @@ public sealed class ObjectCompletionTests(TestStores stores)
         await using var sink = await TestSink.StartAsync(
             bucket, ("partitioner.class", ByTime), ("path.format", "'minute'=mm"), ("timestamp.extractor", "Record"),
             ("rotate.interval.ms", "3600000"), ("locale", "en-US"), ("partition.duration.ms", "60000"));
-        await sink.PutAsync(At(0, 0), At(1, 59), At(2, 60));
+        await sink.PutAsync(CreateRecordAt(0, 0), CreateRecordAt(1, 59), CreateRecordAt(2, 60));
         Assert.Equal(["topics/orders/minute=00/orders+0+0000000000.json"], await bucket.KeysAsync());
         Assert.Equal(2, await sink.CommitAsync(3));
     }
@@ -111,6 +111,6 @@ public sealed class ObjectCompletionTests(TestStores stores)
         Assert.Equal(["all/partition=0/orders+0+0000000000.json"], await bucket.KeysAsync());
     }
 
-    private static SinkRecord At(long offset, int second) =>
+    private static SinkRecord CreateRecordAt(long offset, int second) =>
         Records.Of(offset, null, new Dictionary<object, object?> { ["id"] = offset }, Records.Noon.AddSeconds(second));
 }

@@ -45,7 +45,7 @@ public sealed class ObjectFormatTests(TestStores stores)
     {
         using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "2"), ("format.class", Avro), ("avro.codec", codec));
-        await sink.PutAsync(Records.Of(0, Customer, Full()), Records.Of(1, Customer, Sparse()));
+        await sink.PutAsync(Records.Of(0, Customer, CreateFullCustomer()), Records.Of(1, Customer, CreateSparseCustomer()));
         Assert.Empty(sink.Rejected);
         var rows = ReadAvro(
             await bucket.ReadAsync(
@@ -72,7 +72,7 @@ public sealed class ObjectFormatTests(TestStores stores)
     {
         using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "2"), ("format.class", Parquet), ("parquet.codec", codec));
-        await sink.PutAsync(Records.Of(0, Customer, Full()), Records.Of(1, Customer, Sparse()));
+        await sink.PutAsync(Records.Of(0, Customer, CreateFullCustomer()), Records.Of(1, Customer, CreateSparseCustomer()));
         Assert.Empty(sink.Rejected);
         var key = Assert.Single(await bucket.KeysAsync());
         Assert.EndsWith($"orders+0+0000000000{ending}", key, StringComparison.Ordinal);
@@ -164,7 +164,7 @@ public sealed class ObjectFormatTests(TestStores stores)
         using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(
             bucket, ("flush.size", "1"), ("s3.compression.type", "gzip"), ("json.decimal.format", "NUMERIC"));
-        await sink.PutAsync(Records.Of(0, Customer, Full()));
+        await sink.PutAsync(Records.Of(0, Customer, CreateFullCustomer()));
         var line = Assert.Single(await bucket.LinesAsync("topics/orders/partition=0/orders+0+0000000000.json.gz"));
         Assert.True(
             JsonNode.DeepEquals(
@@ -213,7 +213,7 @@ public sealed class ObjectFormatTests(TestStores stores)
             await bucket.LinesAsync("topics/orders/partition=0/orders+0+0000000000.headers.json"));
     }
 
-    private static Struct Full() => new(Customer)
+    private static Struct CreateFullCustomer() => new(Customer)
     {
         ["id"] = 7L,
         ["size"] = (sbyte)-3,
@@ -230,7 +230,7 @@ public sealed class ObjectFormatTests(TestStores stores)
         ["limits"] = new Dictionary<object, object?> { ["day"] = 5 },
     };
 
-    private static Struct Sparse() => new(Customer)
+    private static Struct CreateSparseCustomer() => new(Customer)
     {
         ["id"] = 8L,
         ["size"] = (sbyte)0,

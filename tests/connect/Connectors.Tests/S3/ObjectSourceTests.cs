@@ -48,7 +48,7 @@ public sealed class ObjectSourceTests(TestStores stores)
     {
         var store = await stores.CreateAsync(TestStores.Google);
         Header[] headers = [new("source", null, "web"), new("source", null, null)];
-        var written = Values().Select((value, at) => Records.Of(at, All, value) with { Headers = headers[..(at % 3)] }).ToList();
+        var written = CreateValues().Select((value, at) => Records.Of(at, All, value) with { Headers = headers[..(at % 3)] }).ToList();
         await WriteAsync(
             store, written, ("format.class", format), (setting, codec), ("json.decimal.format", "NUMERIC"), ("store.kafka.keys", "true"),
             ("keys.format.class", format), ("store.kafka.headers", "true"), ("headers.format.class", format));
@@ -354,7 +354,7 @@ public sealed class ObjectSourceTests(TestStores stores)
         Assert.Empty(sink.Rejected);
     }
 
-    private static IEnumerable<Struct> Values()
+    private static IEnumerable<Struct> CreateValues()
     {
         var rome = new Struct(Place) { ["city"] = "Rome", ["codes"] = new List<object?> { 1, 2 } };
         var nowhere = new Struct(Place) { ["codes"] = new List<object?>() };

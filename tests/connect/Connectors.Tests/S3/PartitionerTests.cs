@@ -69,7 +69,7 @@ public sealed class PartitionerTests
     [InlineData("2026-03-07T21:05:09.123Z")]
     [InlineData("2026-03-07T23:05:09.123+02:00")]
     public void The_time_of_a_field_is_read_in_every_usual_form(object value) =>
-        Assert.Equal(Evening, new RecordClock(TimeSource.RecordField, "at").TimeOf(Records.Plain(0, ("at", value)), default));
+        Assert.Equal(Evening, new RecordClock(TimeSource.RecordField, "at").GetTime(Records.Plain(0, ("at", value)), default));
 
     [Theory]
     [InlineData("yesterday")]
@@ -78,7 +78,7 @@ public sealed class PartitionerTests
     [InlineData(null)]
     [InlineData(true)]
     public void What_is_no_time_is_refused(object? value) =>
-        Assert.Throws<DataException>(() => new RecordClock(TimeSource.RecordField, "at").TimeOf(Records.Plain(0, ("at", value)), default));
+        Assert.Throws<DataException>(() => new RecordClock(TimeSource.RecordField, "at").GetTime(Records.Plain(0, ("at", value)), default));
 
     [Fact]
     public void A_date_beyond_the_year_9999_is_not_taken_for_milliseconds()
@@ -86,7 +86,7 @@ public sealed class PartitionerTests
         var schema = Schema.OfStruct("Far", new Field("at", LogicalTypes.DateSchema));
         var record = Records.Of(0, schema, new Struct(schema) { ["at"] = 6_585_322 });
 
-        Assert.Throws<DataException>(() => new RecordClock(TimeSource.RecordField, "at").TimeOf(record, default));
+        Assert.Throws<DataException>(() => new RecordClock(TimeSource.RecordField, "at").GetTime(record, default));
     }
 
     [Theory]
@@ -99,7 +99,7 @@ public sealed class PartitionerTests
     public void A_name_longer_than_stores_take_is_refused() =>
         Assert.Contains("1024 bytes", Assert.Throws<DataException>(() => NameOf(new string('é', 600))).Message, StringComparison.Ordinal);
 
-    private static string NameOf(string value) => new ObjectNames(Configure()).NameOf(Records.Plain(0), $"topics/orders/{value}", 0);
+    private static string NameOf(string value) => new ObjectNames(Configure()).GetObjectName(Records.Plain(0), $"topics/orders/{value}", 0);
 
     private static string FolderOf(SinkRecord record, params (string Name, string Value)[] settings) =>
         FolderPartitioner.From(Configure(settings)).FolderOf(record, Evening);

@@ -32,7 +32,7 @@ internal sealed class RandomRecords(int seed, bool hasSchemas, bool hasTimes)
     public (SinkRecord Record, bool IsRisky) Next(int partition, long offset, long id)
     {
         _isRisky = false;
-        var schema = Schema.OfStruct(null, [new Field("id", Schema.Int64), .. FieldsOf("", 0, _random.Next(2) == 0 ? Harmless : Risky)]);
+        var schema = Schema.OfStruct(null, [new Field("id", Schema.Int64), .. GenerateFields("", 0, _random.Next(2) == 0 ? Harmless : Risky)]);
         var value = new Struct(schema) { ["id"] = id };
         Fill(value, 1);
         var origin = new RecordOrigin("orders", partition, offset);
@@ -48,14 +48,14 @@ internal sealed class RandomRecords(int seed, bool hasSchemas, bool hasTimes)
         _ => value,
     };
 
-    private List<Field> FieldsOf(string path, int depth, string[] names)
+    private List<Field> GenerateFields(string path, int depth, string[] names)
     {
         var chosen = _random.GetItems(names, _random.Next(20) == 0 ? 0 : _random.Next(1, 4)).Distinct().ToList();
         _isRisky |= names == Risky || (chosen.Count == 0 && depth > 0);
-        return chosen.ConvertAll(name => new Field(name, SchemaOf($"{path}\u0001{name}", depth + 1, names)));
+        return chosen.ConvertAll(name => new Field(name, GenerateSchema($"{path}\u0001{name}", depth + 1, names)));
     }
 
-    private Schema SchemaOf(string path, int depth, string[] names)
+    private Schema GenerateSchema(string path, int depth, string[] names)
     {
         if (!_types.TryGetValue(path, out var type))
         {
@@ -70,8 +70,8 @@ internal sealed class RandomRecords(int seed, bool hasSchemas, bool hasTimes)
 
         return (type.Type switch
         {
-            SchemaType.Struct => Schema.OfStruct(null, FieldsOf(path, depth, names)),
-            SchemaType.Array or SchemaType.Map => type with { ValueSchema = SchemaOf($"{path}\u0002", depth + 1, names) },
+            SchemaType.Struct => Schema.OfStruct(null, GenerateFields(path, depth, names)),
+            SchemaType.Array or SchemaType.Map => type with { ValueSchema = GenerateSchema($"{path}\u0002", depth + 1, names) },
             _ => type,
         }).Optional();
     }
@@ -80,13 +80,13 @@ internal sealed class RandomRecords(int seed, bool hasSchemas, bool hasTimes)
     {
         foreach (var field in value.Schema.Fields.Skip(firstField))
         {
-            value[field.Name] = ValueOf(field.Schema);
+            value[field.Name] = GenerateValue(field.Schema);
         }
 
         return value;
     }
 
-    private object? ValueOf(Schema schema)
+    private object? GenerateValue(Schema schema)
     {
         if (_random.Next(8) == 0)
         {
@@ -98,10 +98,10 @@ internal sealed class RandomRecords(int seed, bool hasSchemas, bool hasTimes)
             case SchemaType.Struct:
                 return Fill(new Struct(schema), 0);
             case SchemaType.Array:
-                return Enumerable.Range(0, _random.Next(4)).Select(_ => ValueOf(schema.ValueSchema!)).ToList();
+                return Enumerable.Range(0, _random.Next(4)).Select(_ => GenerateValue(schema.ValueSchema!)).ToList();
             case SchemaType.Map:
                 return _random.GetItems(["", "k", "K", "a.b"], _random.Next(4)).Distinct()
-                    .ToDictionary(key => (object)key, _ => ValueOf(schema.ValueSchema!));
+                    .ToDictionary(key => (object)key, _ => GenerateValue(schema.ValueSchema!));
             default:
                 var values = _samples.First(sample => sample.Schema.Equals(schema)).Values;
                 var value = values[_random.Next(values.Count)];

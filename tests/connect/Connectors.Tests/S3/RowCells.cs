@@ -8,7 +8,7 @@ namespace Milena.Connectors.Tests.S3;
 /// <summary>Writes a row as its values that are not null, each with its path, so that the rows of different readers can be compared.</summary>
 internal static class RowCells
 {
-    private static readonly CultureInfo Plain = CultureInfo.InvariantCulture;
+    private static readonly CultureInfo Invariant = CultureInfo.InvariantCulture;
 
     public static string Of(object? row) => string.Join(" | ", CellsOf("", row).Order(StringComparer.Ordinal));
 
@@ -22,13 +22,13 @@ internal static class RowCells
         "map" => json.AsObject().ToDictionary(entry => (object)entry.Key, entry => Parse(type["value"]!, entry.Value)),
         "boolean" => (bool)json,
         "int" or "long" => (long)json,
-        "float" => float.Parse($"{json}", Plain),
-        "double" => double.Parse($"{json}", Plain),
+        "float" => float.Parse($"{json}", Invariant),
+        "double" => double.Parse($"{json}", Invariant),
         "string" => $"{json}",
         "binary" => Convert.FromBase64String($"{json}"),
-        "date" => DateOnly.Parse($"{json}", Plain),
-        "time" => TimeOnly.Parse($"{json}", Plain),
-        "timestamptz" => DateTimeOffset.Parse($"{json}".Replace(" UTC", "Z", StringComparison.Ordinal), Plain).UtcDateTime,
+        "date" => DateOnly.Parse($"{json}", Invariant),
+        "time" => TimeOnly.Parse($"{json}", Invariant),
+        "timestamptz" => DateTimeOffset.Parse($"{json}".Replace(" UTC", "Z", StringComparison.Ordinal), Invariant).UtcDateTime,
         _ => BigDecimal.Parse($"{json}"),
     };
 
@@ -42,6 +42,6 @@ internal static class RowCells
         string text => [$"{path}={Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text))}"],
         byte[] bytes => [$"{path}={Convert.ToHexString(bytes)}"],
         DateOnly or TimeOnly or DateTime => [$"{path}={value:O}"],
-        _ => [string.Create(Plain, $"{path}={value}")],
+        _ => [string.Create(Invariant, $"{path}={value}")],
     };
 }

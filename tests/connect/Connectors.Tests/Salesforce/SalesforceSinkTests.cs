@@ -19,18 +19,18 @@ public class SalesforceSinkTests
         await sink.PutAsync(
             Record(
                 0,
-                Lead(
+                CreateLead(
                     "new",
                     "created",
                     ("Score__c", (BigDecimal)1.50m),
                     ("Born__c", 10957),
                     ("Called__c", 1767225600000L),
                     ("SystemModstamp", "read-only"))),
-            Record(1, Lead("changed", "updated", ("Id", changed))),
-            Record(2, Lead("", "deleted", ("Id", gone))),
+            Record(1, CreateLead("changed", "updated", ("Id", changed))),
+            Record(2, CreateLead("", "deleted", ("Id", gone))),
             Record(3, null, alsoGone),
-            Record(4, Lead("", "created")),
-            Record(5, Lead("x", "created", ("Unknown__c", 1L))),
+            Record(4, CreateLead("", "created")),
+            Record(5, CreateLead("x", "created", ("Unknown__c", 1L))),
             Record(6, "text"));
 
         Assert.Equal(["changed", "new"], salesforce.Leads.Values.Select(lead => lead["LastName"]).Order());
@@ -49,7 +49,7 @@ public class SalesforceSinkTests
         await using var sink = await StartAsync(salesforce);
         (string Field, object Value)[] values = [("Score__c", double.NaN), ("Born__c", int.MaxValue), ("Called__c", long.MinValue), ("Score__c", 1)];
 
-        await sink.PutAsync([.. values.Select((value, index) => Record(index, Lead("cut \ud83d", "created", value)))]);
+        await sink.PutAsync([.. values.Select((value, index) => Record(index, CreateLead("cut \ud83d", "created", value)))]);
 
         Assert.Equal(["NaN", $"{int.MaxValue}", $"{long.MinValue}"], sink.Rejected.Select(entry => entry.Cause.Split(' ')[0]));
         Assert.Single(salesforce.Leads);
@@ -63,7 +63,7 @@ public class SalesforceSinkTests
         await using (var sink = await StartAsync(salesforce, [.. byKey, ("salesforce.sink.object.operation", "upsert")]))
         {
             // The second 'a' must not be in one request with the first.
-            await sink.PutAsync([.. new[] { "a", "b'", "a" }.Select((key, index) => Record(index, Lead($"L{index}", null, ("Key__c", key))))]);
+            await sink.PutAsync([.. new[] { "a", "b'", "a" }.Select((key, index) => Record(index, CreateLead($"L{index}", null, ("Key__c", key))))]);
         }
 
         Assert.Equal(
@@ -71,7 +71,7 @@ public class SalesforceSinkTests
         await using (var sink = await StartAsync(salesforce, [.. byKey]))
         {
             await sink.PutAsync(
-                Record(3, Lead("updated", "updated", ("Key__c", "b'"))), Record(4, Lead("x", "updated", ("Key__c", "c"))), Record(5, null, "a"));
+                Record(3, CreateLead("updated", "updated", ("Key__c", "b'"))), Record(4, CreateLead("x", "updated", ("Key__c", "c"))), Record(5, null, "a"));
             Assert.Equal("There is no Lead whose Key__c is 'c'.", Assert.Single(sink.Rejected).Cause);
         }
 
@@ -83,9 +83,9 @@ public class SalesforceSinkTests
     {
         await using var salesforce = await StandIn.StartAsync();
         await using var sink = await StartAsync(salesforce, ("salesforce.version", "65.0"));
-        await sink.PutAsync(Record(0, Lead("first", "created")));
+        await sink.PutAsync(Record(0, CreateLead("first", "created")));
         var before = salesforce.Requests.Count;
-        var records = Enumerable.Range(1, 450).Select(number => Record(number, Lead($"L{number}", "created"))).ToList();
+        var records = Enumerable.Range(1, 450).Select(number => Record(number, CreateLead($"L{number}", "created"))).ToList();
         salesforce.Errors.Enqueue((503, "SERVER_UNAVAILABLE"));
 
         Assert.Equal(2, await sink.PutUntilTakenAsync(records));
@@ -116,7 +116,7 @@ public class SalesforceSinkTests
         TestSink.StartAsync(new SalesforceSObjectSinkConnector(),
             [.. salesforce.Settings(settings).Select(setting => (setting.Key, setting.Value!))]);
 
-    private static Dictionary<object, object?> Lead(string name, string? eventType, params (string Name, object Value)[] fields)
+    private static Dictionary<object, object?> CreateLead(string name, string? eventType, params (string Name, object Value)[] fields)
     {
         var lead = new Dictionary<object, object?> { ["LastName"] = name };
         if (eventType is not null)

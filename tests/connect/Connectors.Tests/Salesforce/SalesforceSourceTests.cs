@@ -115,22 +115,22 @@ public class SalesforceSourceTests
     public async Task Changes_come_as_events_and_go_on_after_interruptions()
     {
         await using var salesforce = await StandIn.StartAsync();
-        salesforce.Publish("/data/ChangeEvents", Event("CREATE", "early", "00Q1"));
+        salesforce.Publish("/data/ChangeEvents", CreateChangeEvent("CREATE", "early", "00Q1"));
         await using var source = await new TestSource(
             new SalesforceCdcSourceConnector(),
             salesforce.Settings(("salesforce.cdc.channel", "ChangeEvents"), ("salesforce.initial.start", "all"))).StartAsync();
         Assert.Equal([("00Q1", "created")], Changes(await source.ReadAsync(1)));
 
-        salesforce.Publish("/data/ChangeEvents", Event("UPDATE", "both", "00Q1", "00Q2"));
+        salesforce.Publish("/data/ChangeEvents", CreateChangeEvent("UPDATE", "both", "00Q1", "00Q2"));
         Assert.Equal([("00Q1", "updated"), ("00Q2", "updated")], Changes(await source.ReadAsync(2)));
 
         salesforce.ForgetClients();
-        salesforce.Publish("/data/ChangeEvents", Event("DELETE", "", "00Q2"));
+        salesforce.Publish("/data/ChangeEvents", CreateChangeEvent("DELETE", "", "00Q2"));
         await Assert.ThrowsAsync<RetriableException>(() => source.ReadAsync(1));
         Assert.Contains("403::Unknown client", source.Reported["Salesforce"], StringComparison.Ordinal);
         Assert.Equal([("00Q2", "deleted")], Changes(await source.ReadAsync(1)));
 
-        salesforce.Publish("/data/ChangeEvents", Event("CREATE", "while away", "00Q3"));
+        salesforce.Publish("/data/ChangeEvents", CreateChangeEvent("CREATE", "while away", "00Q3"));
         await source.RestartAsync();
         Assert.Equal([("00Q3", "created")], Changes(await source.ReadAsync(1)));
     }
@@ -181,7 +181,7 @@ public class SalesforceSourceTests
             StringComparison.Ordinal);
     }
 
-    private static string Event(string type, string name, params string[] ids) =>
+    private static string CreateChangeEvent(string type, string name, params string[] ids) =>
         Change.Replace("IDS", string.Join(',', ids.Select(id => $"\"{id}\"")), StringComparison.Ordinal)
             .Replace("TYPE", type, StringComparison.Ordinal).Replace("NAME", name, StringComparison.Ordinal);
 

@@ -26,7 +26,7 @@ internal sealed partial class Soql
         soql.Order = shape.Groups["order"].Success ? shape.Groups["order"].Value.Split(", ") : [];
         if (soql._words.Count > 0)
         {
-            soql.Matches = soql.ReadAny();
+            soql.Matches = soql.ParseOr();
             Assert.Empty(soql._words);
         }
 
@@ -53,40 +53,40 @@ internal sealed partial class Soql
         _ => double.Parse(word, CultureInfo.InvariantCulture),
     };
 
-    private Func<IReadOnlyDictionary<string, object?>, bool> ReadAny()
+    private Func<IReadOnlyDictionary<string, object?>, bool> ParseOr()
     {
-        var result = ReadAll();
+        var result = ParseAnd();
         while (_words.TryPeek(out var word) && word == "OR")
         {
             _words.Dequeue();
             var left = result;
-            var right = ReadAll();
+            var right = ParseAnd();
             result = record => left(record) || right(record);
         }
 
         return result;
     }
 
-    private Func<IReadOnlyDictionary<string, object?>, bool> ReadAll()
+    private Func<IReadOnlyDictionary<string, object?>, bool> ParseAnd()
     {
-        var result = ReadOne();
+        var result = ParseCondition();
         while (_words.TryPeek(out var word) && word == "AND")
         {
             _words.Dequeue();
             var left = result;
-            var right = ReadOne();
+            var right = ParseCondition();
             result = record => left(record) && right(record);
         }
 
         return result;
     }
 
-    private Func<IReadOnlyDictionary<string, object?>, bool> ReadOne()
+    private Func<IReadOnlyDictionary<string, object?>, bool> ParseCondition()
     {
         var word = _words.Dequeue();
         if (word == "(")
         {
-            var inner = ReadAny();
+            var inner = ParseOr();
             Assert.Equal(")", _words.Dequeue());
             return inner;
         }

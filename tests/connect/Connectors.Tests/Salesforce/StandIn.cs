@@ -41,7 +41,7 @@ internal sealed class StandIn : IAsyncDisposable
     public IReadOnlyList<TestRequest> Requests => [.. _service.Requests];
 
     public IReadOnlyList<Dictionary<string, string>> Logins =>
-        [.. Requests.Where(request => request.Path == "/services/oauth2/token").Select(request => Form(request.Body))];
+        [.. Requests.Where(request => request.Path == "/services/oauth2/token").Select(request => ParseForm(request.Body))];
 
     public static RSA Key { get; } = RSA.Create(2048);
 
@@ -120,17 +120,17 @@ internal sealed class StandIn : IAsyncDisposable
 
     private static TestResponse Error(int status, string code, string message) => Json(new[] { new { message, errorCode = code } }, status);
 
-    private static Dictionary<string, string> Form(string body) =>
+    private static Dictionary<string, string> ParseForm(string body) =>
         body.Split('&').Select(pair => pair.Split('=')).ToDictionary(pair => pair[0], pair => Uri.UnescapeDataString(pair[1].Replace('+', ' ')));
 
-    private static object? Write(object? value) =>
+    private static object? FormatValue(object? value) =>
         value is DateTimeOffset time ? time.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'+0000'", CultureInfo.InvariantCulture) : value;
 
     private TestResponse Respond(TestRequest request)
     {
         if (request.Path == "/services/oauth2/token")
         {
-            return LogIn(Form(request.Body));
+            return LogIn(ParseForm(request.Body));
         }
 
         if (request.Headers.GetValueOrDefault("Authorization") != $"Bearer session-{_sessions}")
@@ -147,7 +147,7 @@ internal sealed class StandIn : IAsyncDisposable
         {
             return (request.Method, request.Path) switch
             {
-                _ when request.Path.StartsWith("/cometd/65.0", StringComparison.Ordinal) => Exchange(JsonDocument.Parse(request.Body).RootElement[0]),
+                _ when request.Path.StartsWith("/cometd/65.0", StringComparison.Ordinal) => HandleStreamingMessage(JsonDocument.Parse(request.Body).RootElement[0]),
                 ("GET", "/services/data/") => Json(new[] { new { version = "9.0" }, new { version = "65.0" } }),
                 ("GET", $"{Root}sobjects/Lead/describe") => Json(
                     new
@@ -157,7 +157,7 @@ internal sealed class StandIn : IAsyncDisposable
                             field => new { name = field.Name, type = field.Type, createable = field.IsWritable, updateable = field.IsWritable })
                     }),
                 ("GET", _) when request.Query("q") is { } query =>
-                    Page(Soql.Parse(query), request.Path.Contains("/queryAll/", StringComparison.Ordinal), 0, query),
+                    QueryPage(Soql.Parse(query), request.Path.Contains("/queryAll/", StringComparison.Ordinal), 0, query),
                 ("GET", _) when request.Path.StartsWith($"{Root}query/", StringComparison.Ordinal) =>
                     NextPage(request.Path[$"{Root}query/".Length..]),
                 ("POST" or "PATCH", _) when request.Path.StartsWith($"{Root}composite/sobjects", StringComparison.Ordinal) => SaveAll(request),
@@ -175,14 +175,14 @@ internal sealed class StandIn : IAsyncDisposable
         {
             "password" => (form["username"], form["password"], form["client_secret"]) == ("alice", "passtoken", "app-secret"),
             "client_credentials" => form["client_secret"] == "app-secret",
-            _ => Verify(form["assertion"].Split('.')),
+            _ => IsValidJwt(form["assertion"].Split('.')),
         };
         return isKnown
             ? Json(new { access_token = $"session-{_sessions}", instance_url = Address, token_type = "Bearer" })
             : Json(new { error = "invalid_grant", error_description = "authentication failure" }, 400);
     }
 
-    private bool Verify(string[] parts)
+    private bool IsValidJwt(string[] parts)
     {
         using var claims = JsonDocument.Parse(System.Buffers.Text.Base64Url.DecodeFromChars(parts[1]));
         var isSigned = Key.VerifyData(
@@ -206,15 +206,15 @@ internal sealed class StandIn : IAsyncDisposable
     private TestResponse NextPage(string locator)
     {
         var parts = Encoding.UTF8.GetString(Convert.FromHexString(locator)).Split('|', 3);
-        return Page(Soql.Parse(parts[2]), parts[1] == "True", int.Parse(parts[0], CultureInfo.InvariantCulture), parts[2]);
+        return QueryPage(Soql.Parse(parts[2]), parts[1] == "True", int.Parse(parts[0], CultureInfo.InvariantCulture), parts[2]);
     }
 
-    private TestResponse Page(Soql query, bool withDeleted, int first, string text)
+    private TestResponse QueryPage(Soql query, bool withDeleted, int first, string text)
     {
         var found = Leads.Values.Where(lead => (withDeleted || !Equals(lead.GetValueOrDefault("IsDeleted"), true)) && query.Matches(lead)).ToList();
         found.Sort((left, right) => query.Order.Select(field => Soql.Compare(left[field], right[field])).FirstOrDefault(result => result != 0));
         var page = found.Skip(first).Take(PageSize)
-            .Select(lead => query.Fields.ToDictionary(field => field, field => Write(lead.GetValueOrDefault(field))));
+            .Select(lead => query.Fields.ToDictionary(field => field, field => FormatValue(lead.GetValueOrDefault(field))));
         var response =
             new Dictionary<string, object?> { ["totalSize"] = found.Count, ["done"] = first + PageSize >= found.Count, ["records"] = page };
         if (first + PageSize < found.Count)
@@ -278,7 +278,7 @@ internal sealed class StandIn : IAsyncDisposable
     private static object Failure(string code, string message, params string[] fields) =>
         new { success = false, errors = new[] { new { statusCode = code, message, fields } } };
 
-    private TestResponse Exchange(JsonElement message)
+    private TestResponse HandleStreamingMessage(JsonElement message)
     {
         var channel = message.GetProperty("channel").GetString()!;
         if (channel == "/meta/handshake")

@@ -22,7 +22,7 @@ public sealed class ChangeTableTests
         var source = (Struct)((Struct)update.Value!)["source"]!;
         Assert.Equal(($"live.{db.Name}.dbo.t", $"live.{db.Name}.dbo.t.Envelope"), (update.Topic, update.ValueSchema!.Name));
         Assert.Equal($$"""{"server":"live","database":"{{db.Name}}"}""", JsonSerializer.Serialize(update.SourcePartition));
-        Assert.Equal("1|a", Before(update));
+        Assert.Equal("1|a", FormatRowBefore(update));
         Assert.Equal(
             ["sqlserver", db.Name, "dbo", "t", update.SourceOffset["change_lsn"], update.SourceOffset["commit_lsn"], 2L],
             source.Schema.Fields.Where((_, at) => at is 1 or 5 or > 8).Select(field => source[field.Name]));
@@ -162,7 +162,7 @@ public sealed class ChangeTableTests
 
         await db.StartAsync();
 
-        Assert.Equal("1|null", Before((await db.ExpectAsync("c 1|null", "u 1|set"))[1]));
+        Assert.Equal("1|null", FormatRowBefore((await db.ExpectAsync("c 1|null", "u 1|set"))[1]));
     }
 
     [Fact]
@@ -177,7 +177,7 @@ public sealed class ChangeTableTests
         db.Commit("UPDATE dbo.t SET large = 'L'", "UPDATE dbo.t SET n = 2", "UPDATE dbo.t SET ancient = 'y'", "DELETE FROM dbo.t");
 
         var records = await db.ExpectAsync("u 1|1|L|x", "u 1|2|L|x", "u 1|2|L|y", "d 1|2|L|?");
-        Assert.Equal(["1|1|null|x", "1|1|L|x", "1|2|L|?"], records.Take(3).Select(Before));
+        Assert.Equal(["1|1|null|x", "1|1|L|x", "1|2|L|?"], records.Take(3).Select(FormatRowBefore));
     }
 
     [Theory]
@@ -250,5 +250,5 @@ public sealed class ChangeTableTests
         Assert.Equal(2, (await connector.FindProblemsAsync(connector.Config.Parse(db.Settings), default)).Count);
     }
 
-    private static string Before(SourceRecord record) => CapturedServer.Show((Struct?)((Struct)record.Value!)["before"]);
+    private static string FormatRowBefore(SourceRecord record) => CapturedServer.Show((Struct?)((Struct)record.Value!)["before"]);
 }

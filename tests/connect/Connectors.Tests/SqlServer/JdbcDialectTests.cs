@@ -20,7 +20,7 @@ public sealed class JdbcDialectTests
             LogicalTypes.DecimalSchema(2), LogicalTypes.DateSchema, LogicalTypes.TimeSchema, LogicalTypes.TimestampSchema,
         ];
         var table = _dialect.Quote(new TableName("shop", "dbo", "a]; b"));
-        var west = WallClock.Of("-05:00").Zone;
+        var west = WallClock.FromZoneId("-05:00").Zone;
         string[] statements =
         [
             .. queries.Select(name => (string)typeof(Dialect).GetProperty(name, BindingFlags.NonPublic | BindingFlags.Instance)!.GetValue(_dialect)!),

@@ -56,9 +56,9 @@ public sealed class SqlServerTypeTests
 
         Assert.Equal(
             Samples.Select(sample => sample.Field),
-            Samples.Zip(columns, (entry, type) => CapturedServer.ShowValue(types.Of(type).Read(Session.TextOf(entry.Read)!))));
-        TransactSql.Parse($"SELECT {string.Join(", ", columns.Append(new("own", 0, 0)).Select(type => types.Select("c.[a]]b]", type)))} FROM t AS c");
-        var tooLate = Assert.Throws<DataException>(() => types.Of(new ServerType("datetime2", 27, 7)).Read(Session.TextOf(DateTime.MaxValue)!));
+            Samples.Zip(columns, (entry, type) => CapturedServer.ShowValue(types.ResolveType(type).Read(Session.FormatValue(entry.Read)!))));
+        TransactSql.Parse($"SELECT {string.Join(", ", columns.Append(new("own", 0, 0)).Select(type => types.BuildSelectExpression("c.[a]]b]", type)))} FROM t AS c");
+        var tooLate = Assert.Throws<DataException>(() => types.ResolveType(new ServerType("datetime2", 27, 7)).Read(Session.FormatValue(DateTime.MaxValue)!));
         Assert.Contains("isostring", tooLate.Message);
     }
 

@@ -74,10 +74,10 @@ internal sealed class StandIn : IDisposable
                 AddColumns(name, create.Definition);
                 break;
             case AlterTableAddTableElementStatement add:
-                AddColumns(Alter(add), add.Definition);
+                AddColumns(MarkTableModified(add), add.Definition);
                 break;
             case AlterTableDropTableElementStatement drop:
-                var table = Alter(drop);
+                var table = MarkTableModified(drop);
                 var column = drop.AlterTableDropTableElements[0].Name.Value;
                 Query(
                     $"DELETE FROM sys.columns WHERE object_id = @0 AND name = @1; ALTER TABLE dbo.[{table}] DROP COLUMN [{column}]",
@@ -88,21 +88,21 @@ internal sealed class StandIn : IDisposable
                     "UPDATE sys.columns SET system_type_id = @0, is_nullable = @1 WHERE name = @2",
                     change.DataType.Name.BaseIdentifier.Value, change.AlterTableAlterColumnOption != AlterTableAlterColumnOption.NotNull,
                     change.ColumnIdentifier.Value);
-                Alter(change);
+                MarkTableModified(change);
                 break;
             case ExecuteStatement { ExecuteSpecification.ExecutableEntity: ExecutableProcedureReference call }:
-                Execute(
+                ExecuteProcedure(
                     call.ProcedureReference.ProcedureReference.Name.BaseIdentifier.Value,
                     call.Parameters.ToDictionary(parameter => parameter.Variable.Name, parameter => (parameter.ParameterValue as Literal)?.Value
                         ?? ""), commit);
                 break;
             default:
-                Write(text, commit);
+                WriteAndCaptureChanges(text, commit);
                 break;
         }
     }
 
-    private string Alter(AlterTableStatement statement)
+    private string MarkTableModified(AlterTableStatement statement)
     {
         Query("UPDATE sys.tables SET modify_date = @0 WHERE name = @1", ++_count, statement.SchemaObjectName.BaseIdentifier.Value);
         return statement.SchemaObjectName.BaseIdentifier.Value;
@@ -143,7 +143,7 @@ internal sealed class StandIn : IDisposable
         }
     }
 
-    private void Execute(string procedure, Dictionary<string, string> arguments, byte[] commit)
+    private void ExecuteProcedure(string procedure, Dictionary<string, string> arguments, byte[] commit)
     {
         var instance = arguments.GetValueOrDefault("@capture_instance");
         switch (procedure)
@@ -185,7 +185,7 @@ internal sealed class StandIn : IDisposable
     }
 
     /// <summary>Runs an INSERT, UPDATE or DELETE, and captures the difference that it makes.</summary>
-    private void Write(string statement, byte[] commit)
+    private void WriteAndCaptureChanges(string statement, byte[] commit)
     {
         const int Large = 1, Text = 2, Key = 3;
         var instances = Query(
@@ -297,7 +297,7 @@ internal sealed class StandIn : IDisposable
             _isReading = true;
             foreach (var row in rows)
             {
-                yield return [.. row.Select(Session.TextOf)];
+                yield return [.. row.Select(Session.FormatValue)];
             }
 
             _isReading = false;

@@ -24,8 +24,8 @@ public class SyslogSourceTests
     [InlineData("TCP", "RFC3164", "-T", "--rfc3164")]
     public async Task Messages_of_logger_become_records(string protocol, string type, params string[] options)
     {
-        Need("/usr/bin/logger", "bsdutils");
-        await using var source = await Source(protocol).StartAsync();
+        RequireProgram("/usr/bin/logger", "bsdutils");
+        await using var source = await CreateSource(protocol).StartAsync();
         var before = DateTime.UtcNow;
 
         Run("/usr/bin/logger", ["-n", "127.0.0.1", "-P", $"{_port}", .. options, "-t", "shop", "-p", "local0.warning", "Größe: 5"]);
@@ -44,8 +44,8 @@ public class SyslogSourceTests
     [Trait("Set", "Full")]
     public async Task Messages_of_rsyslog_become_records()
     {
-        Need("/usr/sbin/rsyslogd", "rsyslog");
-        await using var source = await Source("TCP").StartAsync();
+        RequireProgram("/usr/sbin/rsyslogd", "rsyslog");
+        await using var source = await CreateSource("TCP").StartAsync();
         var folder = Directory.CreateTempSubdirectory("milena-rsyslog-").FullName;
         File.WriteAllText(
             Path.Combine(folder, "conf"),
@@ -71,7 +71,7 @@ public class SyslogSourceTests
     [Fact]
     public async Task Large_messages_arrive_whole_and_larger_ones_in_parts()
     {
-        await using var source = await Source("TCP").StartAsync();
+        await using var source = await CreateSource("TCP").StartAsync();
         using (var sender = new TcpClient("127.0.0.1", _port))
         {
             var stream = sender.GetStream();
@@ -93,7 +93,7 @@ public class SyslogSourceTests
             .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
         File.WriteAllText(Path.Combine(folder, "logs.pem"), certificate.ExportCertificatePem());
         File.WriteAllText(Path.Combine(folder, "logs.key"), key.ExportPkcs8PrivateKeyPem());
-        await using var source = await Source(
+        await using var source = await CreateSource(
             "TCPSSL",
             ("syslog.ssl.cert.chain.path", Path.Combine(folder, "logs.pem")),
             ("syslog.ssl.key.path", Path.Combine(folder, "logs.key"))).StartAsync();
@@ -114,7 +114,7 @@ public class SyslogSourceTests
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "only Linux counts them");
         const int Sent = 1000;
-        await using var source = await Source("UDP").StartAsync();
+        await using var source = await CreateSource("UDP").StartAsync();
         using var sender = new UdpClient("127.0.0.1", _port);
         var message = Encoding.ASCII.GetBytes(new string('x', 60_000));
         for (var i = 0; i < Sent; i++)
@@ -131,7 +131,7 @@ public class SyslogSourceTests
     [Fact]
     public async Task A_message_whose_connection_breaks_is_counted_as_dropped()
     {
-        await using var source = await Source("TCP").StartAsync();
+        await using var source = await CreateSource("TCP").StartAsync();
         using var sender = new Socket(SocketType.Stream, ProtocolType.Tcp) { LingerState = new LingerOption(true, 0) };
         await sender.ConnectAsync(IPAddress.Loopback, _port);
         await sender.SendAsync("<13>whole\n<13>cut"u8.ToArray());
@@ -148,7 +148,7 @@ public class SyslogSourceTests
     [InlineData("PUT", "", Framing.MaxBytes)]
     public async Task An_http_request_becomes_no_record(string method, string rest, int length)
     {
-        await using var source = await Source("TCP").StartAsync();
+        await using var source = await CreateSource("TCP").StartAsync();
         using var sender = new TcpClient("127.0.0.1", _port);
 
         await sender.GetStream().WriteAsync(Encoding.ASCII.GetBytes($"{method} /{rest}".PadRight(length, 'a')));
@@ -161,14 +161,14 @@ public class SyslogSourceTests
     public async Task A_port_in_use_is_named()
     {
         using var other = new UdpClient(new IPEndPoint(IPAddress.Loopback, _port));
-        await using var source = Source("UDP");
+        await using var source = CreateSource("UDP");
 
         var error = await Assert.ThrowsAsync<ConnectException>(() => source.StartAsync());
 
         Assert.Contains($"cannot listen on 127.0.0.1:{_port} (UDP)", error.Message, StringComparison.Ordinal);
     }
 
-    private static void Need(string program, string package)
+    private static void RequireProgram(string program, string package)
     {
         Assert.True(File.Exists(program) || Environment.GetEnvironmentVariable("CI") is null, $"The package {package} is missing.");
         Skip.IfNot(File.Exists(program), $"the package {package} is missing");
@@ -181,6 +181,6 @@ public class SyslogSourceTests
         Assert.Equal(0, process.ExitCode);
     }
 
-    private RunningSource Source(string protocol, params (string Name, string Value)[] settings) =>
+    private RunningSource CreateSource(string protocol, params (string Name, string Value)[] settings) =>
         new(() => new SyslogSourceConnector(), [("syslog.port", $"{_port}"), ("syslog.listener", protocol), .. settings]);
 }

@@ -18,7 +18,7 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
 {
     private const int Many = 50;
 
-    private readonly ConcurrentQueue<ApiKey> _asked = new();
+    private readonly ConcurrentQueue<ApiKey> _requests = new();
     private readonly ConcurrentDictionary<ApiKey, (TaskCompletionSource Reached, TaskCompletionSource Released)> _held = new();
     private readonly RegistryOptions _options = WithoutTimeouts with { Topic = $"_schemas-{Guid.NewGuid():N}" };
     private MilenaClient _client = null!;
@@ -26,7 +26,7 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
 
     public async Task InitializeAsync()
     {
-        var transport = new WatchedTransport { Asking = (key, _) => _asked.Enqueue(key), Responded = (key, _) => PassAsync(key) };
+        var transport = new WatchedTransport { Asking = (key, _) => _requests.Enqueue(key), Responded = (key, _) => WaitIfHeldAsync(key) };
         _client = MilenaClient.Connect(transport, milena.Broker.BootstrapServers, new ClientOptions { AllowTopicCreation = false });
         _registry = new LocalRegistry(_options);
         _registry.Open(_client);
@@ -45,14 +45,14 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
     public async Task Requests_share_the_request_for_the_end_of_the_topic()
     {
         await BeginRoundAsync();
-        _asked.Clear();
+        _requests.Clear();
         var known = Enumerable.Range(0, Many).Select(_ => RegisterAsync("known", "\"int\"")).ToList();
         var added = Enumerable.Range(0, Many).Select(number => RegisterAsync($"s{number}", Record($"R{number}", "id:int"))).ToList();
         var read = Enumerable.Range(0, Many).Select(_ => _registry.GetVersionAsync("known").AsTask()).ToList();
         Release(ApiKey.ListOffsets);
         Assert.All(await Task.WhenAll(known.Concat(read)), schema => Assert.Equal((1, 1), (schema.Id, schema.Version)));
         Assert.Equal(Enumerable.Range(2, Many), (await Task.WhenAll(added)).Select(schema => schema.Id));
-        Assert.InRange(_asked.Count(key => key == ApiKey.ListOffsets), 1, Many / 2);
+        Assert.InRange(_requests.Count(key => key == ApiKey.ListOffsets), 1, Many / 2);
     }
 
     [Fact]
@@ -206,7 +206,7 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
 
     private void Release(ApiKey key) => _held[key].Released.TrySetResult();
 
-    private Task PassAsync(ApiKey key)
+    private Task WaitIfHeldAsync(ApiKey key)
     {
         if (!_held.TryGetValue(key, out var hold))
         {

@@ -26,7 +26,7 @@ public sealed class ConfluentTopicTests(MilenaFixture milena) : IClassFixture<Mi
     [Fact]
     public async Task A_registry_goes_on_with_an_existing_topic()
     {
-        var topic = await CreateAsync();
+        var topic = await CreateSchemasTopicAsync();
         await using (var registry = await StartAsync(milena.Broker, topic))
         {
             Assert.Equal(["old", "users-value"], (await registry.GetAsync("/subjects")).Texts);
@@ -51,7 +51,7 @@ public sealed class ConfluentTopicTests(MilenaFixture milena) : IClassFixture<Mi
     [Fact]
     public async Task A_copy_of_a_topic_at_other_offsets_holds_the_same_registry()
     {
-        await using var registry = await StartAsync(milena.Broker, await CreateAsync());
+        await using var registry = await StartAsync(milena.Broker, await CreateSchemasTopicAsync());
         var ids = new[] { await registry.RegisterAsync("a", "\"int\""), await registry.RegisterAsync("b", "\"bytes\"") };
         var copy = $"_schemas-{Guid.NewGuid():N}";
         await milena.Broker.Client.Admin.CreateTopicAsync(
@@ -82,7 +82,7 @@ public sealed class ConfluentTopicTests(MilenaFixture milena) : IClassFixture<Mi
         Assert.Equal(1, await registry.RegisterAsync("a", "\"int\""));
     }
 
-    private async Task<string> CreateAsync()
+    private async Task<string> CreateSchemasTopicAsync()
     {
         var topic = $"_schemas-{Guid.NewGuid():N}";
         await milena.Broker.Client.Admin.CreateTopicAsync(

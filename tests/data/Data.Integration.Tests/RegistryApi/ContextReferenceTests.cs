@@ -12,7 +12,7 @@ public sealed class ContextReferenceTests(MilenaFixture milena) : IClassFixture<
         await using var registry = await StartAsync(milena.Broker);
         await registry.RegisterAsync(":.eu:address", Record("Address", "street:string"));
         await registry.RegisterAsync("address", Record("Address", "street:string"));
-        var person = Referring("Person", "Address", "address");
+        var person = CreateBodyWithReference("Person", "Address", "address");
         Assert.Equal("""{"id":2}""", (await registry.PostAsync("/contexts/.eu/subjects/person/versions", person)).Text);
         Assert.Equal([2], (await registry.GetAsync("/contexts/.eu/subjects/address/versions/1/referencedby")).Numbers);
         (await registry.DeleteAsync("/contexts/.eu/subjects/address")).AssertError(42206);
@@ -27,12 +27,12 @@ public sealed class ContextReferenceTests(MilenaFixture milena) : IClassFixture<
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.RegisterAsync(":.eu:street", Record("Street", "name:string"));
-        Assert.Equal(200, (await registry.PostAsync("/subjects/:.eu:address/versions", Referring("Address", "Street", "street"))).Status);
-        var response = await registry.PostAsync("/subjects/person/versions", Referring("Person", "Address", ":.eu:address"));
+        Assert.Equal(200, (await registry.PostAsync("/subjects/:.eu:address/versions", CreateBodyWithReference("Address", "Street", "street"))).Status);
+        var response = await registry.PostAsync("/subjects/person/versions", CreateBodyWithReference("Person", "Address", ":.eu:address"));
         Assert.True(response.Status == 200, response.Text);
     }
 
-    private static JsonObject Referring(string name, string type, string subject) => new()
+    private static JsonObject CreateBodyWithReference(string name, string type, string subject) => new()
     {
         ["schema"] = Record(name, $"part:{type}"),
         ["references"] = new JsonArray(new JsonObject { ["name"] = type, ["subject"] = subject, ["version"] = 1 }),

@@ -79,20 +79,20 @@ public sealed class DeletedTopicTests(MilenaFixture milena) : IClassFixture<Mile
     [Fact]
     public void Schemas_of_the_new_topic_keep_their_ids_and_numbers()
     {
-        var earlier = After(new RegistryState(), Version("a", 1, 1, "\"int\""), Version("a", 2, 2, "\"long\""), Version("b", 1, 3, "\"bytes\""));
-        var present = After(new RegistryState(), Version("c", 1, 1, "\"string\""), Version("a", 2, 2, "\"long\""));
-        var missing = WriteBack.Of(earlier, present);
+        var earlier = ApplyVersions(new RegistryState(), Version("a", 1, 1, "\"int\""), Version("a", 2, 2, "\"long\""), Version("b", 1, 3, "\"bytes\""));
+        var present = ApplyVersions(new RegistryState(), Version("c", 1, 1, "\"string\""), Version("a", 2, 2, "\"long\""));
+        var missing = WriteBack.Compute(earlier, present);
         Assert.Equal([RecordKey.UsedIds, new RecordKey(RecordKey.Schema, "b", 1)], missing.Records.Select(record => record.Key));
         Assert.Equal(1, missing.Conflicts);
 
         // Another registry may do the same at the same time.
-        var after = missing.Records.Aggregate(present, (state, record) => state.After(record.Key, record.Value));
-        Assert.Empty(WriteBack.Of(earlier, after).Records);
+        var after = missing.Records.Aggregate(present, (state, record) => state.ApplyRecord(record.Key, record.Value));
+        Assert.Empty(WriteBack.Compute(earlier, after).Records);
     }
 
     private static SchemaVersion Version(string subject, int version, int id, string schema) =>
         new(subject, version, id, null, null, null, null, schema, Deleted: false);
 
-    private static RegistryState After(RegistryState state, params SchemaVersion[] versions) =>
-        versions.Aggregate(state, (before, version) => before.After(RecordKey.Of(version.Key), RegistryState.ToBytes(version)));
+    private static RegistryState ApplyVersions(RegistryState state, params SchemaVersion[] versions) =>
+        versions.Aggregate(state, (before, version) => before.ApplyRecord(RecordKey.Of(version.Key), RegistryState.ToBytes(version)));
 }

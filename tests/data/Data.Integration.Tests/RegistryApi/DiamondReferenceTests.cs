@@ -17,16 +17,16 @@ public sealed class DiamondReferenceTests
         for (var level = 1; level <= Levels; level++)
         {
             var version = new SchemaVersion(
-                $"s{level}", 1, level, null, level == 1 ? null : To(level - 1), null, null, $$"""{"type":"fixed","name":"F{{level}}","size":1}""",
+                $"s{level}", 1, level, null, level == 1 ? null : CreateReferencesTo(level - 1), null, null, $$"""{"type":"fixed","name":"F{{level}}","size":1}""",
                 Deleted: false);
-            state = state.After(RecordKey.Of(version.Key), RegistryState.ToBytes(version));
+            state = state.ApplyRecord(RecordKey.Of(version.Key), RegistryState.ToBytes(version));
         }
 
-        SchemaReader.Parse(state, "top", null, "\"int\"", To(1));
+        SchemaReader.Parse(state, "top", null, "\"int\"", CreateReferencesTo(1));
         var before = GC.GetAllocatedBytesForCurrentThread();
-        SchemaReader.Parse(state, "top", null, "\"int\"", To(Levels));
+        SchemaReader.Parse(state, "top", null, "\"int\"", CreateReferencesTo(Levels));
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, MaxBytes);
     }
 
-    private static IReadOnlyList<SchemaReference> To(int level) => [new($"a{level}", $"s{level}", 1), new($"b{level}", $"s{level}", 1)];
+    private static IReadOnlyList<SchemaReference> CreateReferencesTo(int level) => [new($"a{level}", $"s{level}", 1), new($"b{level}", $"s{level}", 1)];
 }

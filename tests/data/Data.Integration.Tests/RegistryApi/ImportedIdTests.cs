@@ -45,20 +45,20 @@ public sealed class ImportedIdTests(MilenaFixture milena) : IClassFixture<Milena
     {
         var reader = new SchemaReader();
         var registration = new Registration(reader, new Compatibility(reader));
-        var state = new RegistryState().After(new RecordKey(RecordKey.Mode), RegistryState.ToBytes(new SubjectMode(null, Levels.Import)));
+        var state = new RegistryState().ApplyRecord(new RecordKey(RecordKey.Mode), RegistryState.ToBytes(new SubjectMode(null, Levels.Import)));
         var compacted = new Dictionary<RecordKey, byte[]?>();
         foreach (var (schema, id) in new[] { ("\"int\"", 100), ("\"long\"", 5) })
         {
             foreach (var (key, value)
                 in registration.Register(state, "a", new(schema, null, null, null, null, id, Version: 1), normalize: false).Records)
             {
-                state = state.After(key, value);
+                state = state.ApplyRecord(key, value);
                 compacted[key] = value;
             }
         }
 
         // Compaction keeps the last record of each key. Data may still carry the id 100.
-        Assert.Equal(101, compacted.Aggregate(new RegistryState(), (before, record) => before.After(record.Key, record.Value)).NextId("."));
+        Assert.Equal(101, compacted.Aggregate(new RegistryState(), (before, record) => before.ApplyRecord(record.Key, record.Value)).NextId("."));
     }
 
     [Fact]

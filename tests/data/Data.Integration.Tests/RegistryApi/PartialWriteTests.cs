@@ -16,15 +16,15 @@ public sealed class PartialWriteTests
     {
         var version = new SchemaVersion("a", 1, 1, null, null, null, null, "\"int\"", Deleted: false);
         var state = new RegistryState()
-            .After(RecordKey.Of(version.Key), RegistryState.ToBytes(version))
-            .After(new RecordKey(RecordKey.Config, "a"), RegistryState.ToBytes(new SubjectConfig("a", Compatibility.None, null, null, null)))
-            .After(new RecordKey(RecordKey.Mode, "a"), RegistryState.ToBytes(new SubjectMode("a", Levels.ReadWrite)));
+            .ApplyRecord(RecordKey.Of(version.Key), RegistryState.ToBytes(version))
+            .ApplyRecord(new RecordKey(RecordKey.Config, "a"), RegistryState.ToBytes(new SubjectConfig("a", Compatibility.None, null, null, null)))
+            .ApplyRecord(new RecordKey(RecordKey.Mode, "a"), RegistryState.ToBytes(new SubjectMode("a", Levels.ReadWrite)));
         var records = Delete(state);
         Assert.Equal(3, records.Count);
         for (var counting = 0; counting < records.Count; counting++)
         {
-            var part = After(state, records.Take(counting));
-            var end = After(part, Delete(part));
+            var part = ApplyRecords(state, records.Take(counting));
+            var end = ApplyRecords(part, Delete(part));
             Assert.Empty(end.LiveVersionsOf("a"));
             Assert.Empty(end.Configs);
             Assert.Empty(end.Modes);
@@ -39,15 +39,15 @@ public sealed class PartialWriteTests
     {
         var versions = Enumerable.Range(1, 3)
             .Select(number => new SchemaVersion("a", number, number, null, null, null, null, $"\"s{number}\"", Deleted: false));
-        var state = After(
+        var state = ApplyRecords(
             new RegistryState(), versions.Select(version => KeyValuePair.Create(RecordKey.Of(version.Key), (byte[]?)RegistryState.ToBytes(version))));
         var first = Deletion.DeleteSubject(state, "a", permanent: false);
-        var second = Deletion.DeleteSubject(After(state, first.Records.Take(2)), "a", permanent: false, first.Result);
+        var second = Deletion.DeleteSubject(ApplyRecords(state, first.Records.Take(2)), "a", permanent: false, first.Result);
         Assert.Equal([1, 2, 3], second.Result);
         Assert.Single(second.Records);
-        Assert.Equal([1, 2, 3], Deletion.DeleteSubject(After(state, first.Records), "a", permanent: false, first.Result).Result);
+        Assert.Equal([1, 2, 3], Deletion.DeleteSubject(ApplyRecords(state, first.Records), "a", permanent: false, first.Result).Result);
     }
 
-    private static RegistryState After(RegistryState state, IEnumerable<KeyValuePair<RecordKey, byte[]?>> records) =>
-        records.Aggregate(state, (before, record) => before.After(record.Key, record.Value));
+    private static RegistryState ApplyRecords(RegistryState state, IEnumerable<KeyValuePair<RecordKey, byte[]?>> records) =>
+        records.Aggregate(state, (before, record) => before.ApplyRecord(record.Key, record.Value));
 }

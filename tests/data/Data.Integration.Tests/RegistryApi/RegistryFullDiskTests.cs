@@ -65,7 +65,7 @@ public sealed class RegistryFullDiskTests
         }
 
         // The schema that was refused may have been written all the same.
-        Assert.InRange((await again.RegisterAsync("after", Large(MaxTries))).Id, registered[^1].Id + 1, registered[^1].Id + 2);
+        Assert.InRange((await again.RegisterAsync("after", CreateLargeSchema(MaxTries))).Id, registered[^1].Id + 1, registered[^1].Id + 2);
     }
 
     /// <summary>On a full disk, the producer would retry until the write times out.</summary>
@@ -81,7 +81,7 @@ public sealed class RegistryFullDiskTests
 
         return await registering;
 
-        async Task<RegisteredSchema> RegisterAsync() => await registry.RegisterAsync($"subject-{number}", Large(number));
+        async Task<RegisteredSchema> RegisterAsync() => await registry.RegisterAsync($"subject-{number}", CreateLargeSchema(number));
     }
 
     /// <summary>The node chooses the directory of each topic.</summary>
@@ -102,7 +102,7 @@ public sealed class RegistryFullDiskTests
         }
     }
 
-    private static SchemaDefinition Large(int number) =>
+    private static SchemaDefinition CreateLargeSchema(int number) =>
         new(
             SchemaFormat.Avro,
             RegistryInTest.Record($"Large{number}", [.. Enumerable.Range(0, FieldsOfLarge).Select(field => $"field{field}:string")]));

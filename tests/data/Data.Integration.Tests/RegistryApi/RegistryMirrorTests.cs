@@ -25,7 +25,7 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
         await _source.PutAsync("/config", new JsonObject { ["compatibility"] = "NONE" });
         await _source.RegisterAsync("z-part", Record("Part", "a:int"));
         await _source.RegisterAsync("z-part", Record("Part", "a:long"));
-        await ReferAsync(_source, "a-value", 2);
+        await RegisterWithReferenceAsync(_source, "a-value", 2);
         await _source.DeleteAsync("/subjects/z-part/versions/1");
         await _source.RegisterAsync(":.other:a-value", "\"bytes\"");
         var ruled = Body("\"string\"");
@@ -63,7 +63,7 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
     [Fact]
     public async Task A_schema_that_the_source_got_a_moment_ago_is_found_and_keeps_its_id()
     {
-        Connect();
+        GetOrCreateMirror();
         var read = await _source.RegisterAsync("a-value", "\"int\"");
         Assert.Equal("\"int\"", (string?)(await _own.GetAsync($"/schemas/ids/{read}")).Json["schema"]);
         Assert.Equal(await _source.RegisterAsync("b-value", "\"long\""), await _own.RegisterAsync("b-value", "\"long\""));
@@ -82,7 +82,7 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
     {
         await _own.RegisterAsync("z-part", Record("Part", "mine:int"));
         await _source.RegisterAsync("z-part", Record("Part", "theirs:int"));
-        var referrer = await ReferAsync(_source, "a-value", 1);
+        var referrer = await RegisterWithReferenceAsync(_source, "a-value", 1);
         await _source.RegisterAsync("b-value", "\"int\"");
         Assert.Equal(["a-value", "z-part"], (await CopyAsync()).Where(note => note.IsConflict).Select(note => note.Subject).Order());
         Assert.Equal(["b-value", "z-part"], (await _own.GetAsync("/subjects")).Texts);
@@ -105,7 +105,7 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
             ids.Add(await _own.RegisterAsync("z-part", Record("Part", $"own{round}:int")));
             ids.Add(await _own.RegisterAsync("own-value", Record("Other", $"own{round}:int")));
             ids.Add(await _source.RegisterAsync("z-part", Record("Part", $"source{round}:int")));
-            ids.Add(await ReferAsync(_source, $"a{round}-value", (await _source.GetAsync("/subjects/z-part/versions")).Numbers.Last()));
+            ids.Add(await RegisterWithReferenceAsync(_source, $"a{round}-value", (await _source.GetAsync("/subjects/z-part/versions")).Numbers.Last()));
             // At first only a part goes back, after which the source counts on.
             var notes = await _mirrors[0].CopyAsync(_ => true, subject => round > 0 || subject == "z-part", default);
             Assert.DoesNotContain(notes, note => note.IsConflict);
@@ -184,14 +184,14 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
         _link.Dispose();
     }
 
-    private static async Task<int> ReferAsync(RegistryInTest registry, string subject, int version)
+    private static async Task<int> RegisterWithReferenceAsync(RegistryInTest registry, string subject, int version)
     {
         var body = Body(Record("Whole", "part:Part"));
         body["references"] = new JsonArray(new JsonObject { ["name"] = "Part", ["subject"] = "z-part", ["version"] = version });
         return (int)(await registry.PostAsync($"/subjects/{subject}/versions", body)).Json["id"]!;
     }
 
-    private RegistryMirror Connect()
+    private RegistryMirror GetOrCreateMirror()
     {
         if (_mirrors is [])
         {
@@ -201,7 +201,7 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
         return _mirrors[0];
     }
 
-    private Task<IReadOnlyList<SchemaNote>> CopyAsync() => Connect().CopyAsync(_ => true, null, default);
+    private Task<IReadOnlyList<SchemaNote>> CopyAsync() => GetOrCreateMirror().CopyAsync(_ => true, null, default);
 
     private sealed class Link() : DelegatingHandler(new SocketsHttpHandler())
     {

@@ -11,8 +11,8 @@ public sealed class UnreadableVersionTests
     {
         var old = new SchemaVersion("a", 1, 1, null, [new("X", "gone", 1)], null, null, """{"type":"array","items":"X"}""", Deleted: false);
         var state = new RegistryState()
-            .After(RecordKey.Of(old.Key), RegistryState.ToBytes(old))
-            .After(new RecordKey(RecordKey.Config, "a"), RegistryState.ToBytes(new SubjectConfig("a", Compatibility.None, null, null, null)));
+            .ApplyRecord(RecordKey.Of(old.Key), RegistryState.ToBytes(old))
+            .ApplyRecord(new RecordKey(RecordKey.Config, "a"), RegistryState.ToBytes(new SubjectConfig("a", Compatibility.None, null, null, null)));
         var reader = new SchemaReader();
         var change = new Registration(reader, new Compatibility(reader))
             .Register(state, "a", new("\"int\"", null, null, null, null, null, null), normalize: false);

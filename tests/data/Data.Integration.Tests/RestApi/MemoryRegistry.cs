@@ -48,7 +48,7 @@ internal sealed class MemoryRegistry : ISchemaRegistry
                 throw new RegistryException(40402, $"Version {number} not found.");
             }
 
-            return new(Registered(subject, number));
+            return new(GetRegisteredSchema(subject, number));
         }
     }
 
@@ -64,7 +64,7 @@ internal sealed class MemoryRegistry : ISchemaRegistry
                 throw new RegistryException(40403, "Schema not found");
             }
 
-            return new(Registered(subject, index + 1));
+            return new(GetRegisteredSchema(subject, index + 1));
         }
     }
 
@@ -91,7 +91,7 @@ internal sealed class MemoryRegistry : ISchemaRegistry
                 ids.Add(id);
             }
 
-            return new(Registered(subject, ids.IndexOf(id) + 1));
+            return new(GetRegisteredSchema(subject, ids.IndexOf(id) + 1));
         }
     }
 
@@ -107,7 +107,7 @@ internal sealed class MemoryRegistry : ISchemaRegistry
         return ids;
     }
 
-    private RegisteredSchema Registered(string subject, int version) =>
+    private RegisteredSchema GetRegisteredSchema(string subject, int version) =>
         new(_subjects[subject][version - 1], null, subject, version, _byId[_subjects[subject][version - 1] - 1].Schema);
 
     private ParsedSchema Parse(SchemaDefinition schema)

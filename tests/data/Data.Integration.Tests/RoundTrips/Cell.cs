@@ -24,9 +24,9 @@ internal sealed record Cell(Shape Shape, Format Format, string Topic)
     /// <summary>The schema that an application would register. SQL and Connect make their own.</summary>
     public SchemaDefinition Definition => Format switch
     {
-        Format.Avro => new(SchemaFormat.Avro, AvroOf(Row)),
-        Format.Protobuf => new(SchemaFormat.Protobuf, ProtobufFile()),
-        _ => new(SchemaFormat.Json, JsonSchemaOf(Row)),
+        Format.Avro => new(SchemaFormat.Avro, BuildAvroSchema(Row)),
+        Format.Protobuf => new(SchemaFormat.Protobuf, BuildProtobufFile()),
+        _ => new(SchemaFormat.Json, BuildJsonSchema(Row)),
     };
 
     /// <summary>Whether the format has a type for the shape.</summary>
@@ -57,7 +57,7 @@ internal sealed record Cell(Shape Shape, Format Format, string Topic)
         _ => false,
     };
 
-    private static string AvroOf(Shape shape) => shape.Kind switch
+    private static string BuildAvroSchema(Shape shape) => shape.Kind switch
     {
         Kind.Int8 or Kind.Int16 => $$"""{"type":"int","connect.type":"{{shape.Kind.ToString().ToLowerInvariant()}}"}""",
         Kind.Int32 => "\"int\"",
@@ -69,16 +69,16 @@ internal sealed record Cell(Shape Shape, Format Format, string Topic)
         Kind.Timestamp => """{"type":"long","logicalType":"timestamp-millis"}""",
         Kind.Enum => $$"""{"type":"enum","name":"Colour","symbols":{{Trees.Json(Shape.Symbols)}}}""",
         Kind.Union => """["int","string"]""",
-        Kind.Optional => $"""["null",{AvroOf(shape.Inner!)}]""",
-        Kind.Array => $$"""{"type":"array","items":{{AvroOf(shape.Inner!)}}}""",
-        Kind.Map => $$"""{"type":"map","values":{{AvroOf(shape.Inner!)}}}""",
+        Kind.Optional => $"""["null",{BuildAvroSchema(shape.Inner!)}]""",
+        Kind.Array => $$"""{"type":"array","items":{{BuildAvroSchema(shape.Inner!)}}}""",
+        Kind.Map => $$"""{"type":"map","values":{{BuildAvroSchema(shape.Inner!)}}}""",
         Kind.Struct =>
-            $$"""{"type":"record","name":"{{NameOf(shape)}}","fields":[{"name":"V","type":{{AvroOf(shape.Inner!)}}},{"name":"Z","type":"int"}]}""",
+            $$"""{"type":"record","name":"{{NameOf(shape)}}","fields":[{"name":"V","type":{{BuildAvroSchema(shape.Inner!)}}},{"name":"Z","type":"int"}]}""",
         _ => $"\"{shape.Kind.ToString().ToLowerInvariant()}\"",
     };
 
     /// <summary>With the keywords by which Confluent's converter tells the types that JSON lacks.</summary>
-    private static string JsonSchemaOf(Shape shape) => shape.Kind switch
+    private static string BuildJsonSchema(Shape shape) => shape.Kind switch
     {
         Kind.Boolean => """{"type":"boolean"}""",
         Kind.Float or Kind.Double => $$"""{"type":"number","connect.type":"float{{(shape.Kind == Kind.Float ? 32 : 64)}}"}""",
@@ -93,14 +93,14 @@ internal sealed record Cell(Shape Shape, Format Format, string Topic)
             """,
         Kind.Enum => $$"""{"type":"string","enum":{{Trees.Json(Shape.Symbols)}}}""",
         Kind.Union => """{"oneOf":[{"type":"integer","connect.type":"int32"},{"type":"string"}]}""",
-        Kind.Optional => $$"""{"oneOf":[{"type":"null"},{{JsonSchemaOf(shape.Inner!)}}]}""",
-        Kind.Array => $$"""{"type":"array","items":{{JsonSchemaOf(shape.Inner!)}}}""",
-        Kind.Map => $$"""{"type":"object","connect.type":"map","additionalProperties":{{JsonSchemaOf(shape.Inner!)}}}""",
-        Kind.Struct => $$"""{"type":"object","properties":{"V":{{JsonSchemaOf(shape.Inner!)}},"Z":{{JsonSchemaOf(Shape.Int32)}} } }""",
+        Kind.Optional => $$"""{"oneOf":[{"type":"null"},{{BuildJsonSchema(shape.Inner!)}}]}""",
+        Kind.Array => $$"""{"type":"array","items":{{BuildJsonSchema(shape.Inner!)}}}""",
+        Kind.Map => $$"""{"type":"object","connect.type":"map","additionalProperties":{{BuildJsonSchema(shape.Inner!)}}}""",
+        Kind.Struct => $$"""{"type":"object","properties":{"V":{{BuildJsonSchema(shape.Inner!)}},"Z":{{BuildJsonSchema(Shape.Int32)}} } }""",
         _ => $$"""{"type":"integer","connect.type":"{{shape.Kind.ToString().ToLowerInvariant()}}"}""",
     };
 
-    private string ProtobufFile()
+    private string BuildProtobufFile()
     {
         string[] imports = Shape.Leaf.Kind switch
         {
@@ -111,7 +111,7 @@ internal sealed record Cell(Shape Shape, Format Format, string Topic)
             _ => [],
         };
         var messages = Row.Levels.Where(level => level.Kind == Kind.Struct)
-            .Select(level => $"message {NameOf(level)} {{ {ProtobufOf(level.Inner!)} V = 1{FormatFieldOptions(level.Inner!)}; int32 Z = 2; }}\n");
+            .Select(level => $"message {NameOf(level)} {{ {GetProtobufType(level.Inner!)} V = 1{FormatFieldOptions(level.Inner!)}; int32 Z = 2; }}\n");
         return $"syntax = \"proto3\";\n{string.Concat(imports.Select(file => $"import \"{file}.proto\";\n"))}{string.Concat(messages)}"
             + $"enum Colour {{ {string.Concat(Shape.Symbols.Select((symbol, number) => $"{symbol} = {number}; "))}}}\n";
 
@@ -130,7 +130,7 @@ internal sealed record Cell(Shape Shape, Format Format, string Topic)
         }
     }
 
-    private static string ProtobufOf(Shape shape) => shape.Kind switch
+    private static string GetProtobufType(Shape shape) => shape.Kind switch
     {
         Kind.Boolean => "bool",
         Kind.Int8 or Kind.Int16 => "int32",
@@ -140,9 +140,9 @@ internal sealed record Cell(Shape Shape, Format Format, string Topic)
         Kind.Time => "google.type.TimeOfDay",
         Kind.Timestamp => "google.protobuf.Timestamp",
         Kind.Enum => "Colour",
-        Kind.Optional => $"optional {ProtobufOf(shape.Inner!)}",
-        Kind.Array => $"repeated {ProtobufOf(shape.Inner!)}",
-        Kind.Map => $"map<string, {ProtobufOf(shape.Inner!)}>",
+        Kind.Optional => $"optional {GetProtobufType(shape.Inner!)}",
+        Kind.Array => $"repeated {GetProtobufType(shape.Inner!)}",
+        Kind.Map => $"map<string, {GetProtobufType(shape.Inner!)}>",
         Kind.Struct => NameOf(shape),
         _ => shape.Kind.ToString().ToLowerInvariant(),
     };

@@ -34,16 +34,16 @@ internal static class Samples
             new Shape(Kind.Date).In(Kind.Optional),
         ])
         .Select(shape => (Shape: shape, Seed: 0))
-        .Concat(TestProfile.Seeds(3, 200).Select(seed => (Shape: Nested(new Random(seed)), Seed: seed)))
+        .Concat(TestProfile.Seeds(3, 200).Select(seed => (Shape: GenerateNestedShape(new Random(seed)), Seed: seed)))
         .ToDictionary(entry => entry.Seed == 0 ? $"{entry.Shape}" : $"seed {entry.Seed}: {entry.Shape}");
 
     public static IEnumerable<object?> Of(Shape shape, int seed)
     {
         var random = new Random(seed);
-        return LimitsOf(shape).Concat(TestProfile.Seeds(2, 40).Select(_ => Any(shape, random)));
+        return GetBoundaryValues(shape).Concat(TestProfile.Seeds(2, 40).Select(_ => GenerateValue(shape, random)));
     }
 
-    private static Shape Nested(Random random)
+    private static Shape GenerateNestedShape(Random random)
     {
         var shape = Leaves[random.Next(Leaves.Length)];
         for (var levels = random.Next(1, 5); levels > 0; levels--)
@@ -55,7 +55,7 @@ internal static class Samples
         return shape;
     }
 
-    private static IEnumerable<object?> LimitsOf(Shape shape) => shape.Kind switch
+    private static IEnumerable<object?> GetBoundaryValues(Shape shape) => shape.Kind switch
     {
         Kind.Boolean => [false, true],
         Kind.Int8 or Kind.Int16 or Kind.Int32 => [0L, -1L, -1L << (BitsOf(shape) - 1), ~(-1L << (BitsOf(shape) - 1))],
@@ -79,42 +79,42 @@ internal static class Samples
         ],
         Kind.Enum => Shape.Symbols,
         Kind.Union => [0L, (long)int.MinValue, "", "7"],
-        Kind.Optional => LimitsOf(shape.Inner!).Prepend(null),
-        Kind.Array => LimitsOf(shape.Inner!).Select(item => new List<object?> { item, item }).Prepend([]),
-        Kind.Map => LimitsOf(shape.Inner!)
+        Kind.Optional => GetBoundaryValues(shape.Inner!).Prepend(null),
+        Kind.Array => GetBoundaryValues(shape.Inner!).Select(item => new List<object?> { item, item }).Prepend([]),
+        Kind.Map => GetBoundaryValues(shape.Inner!)
             .Select(item => new Dictionary<string, object?> { [""] = item, ["ü.\"K"] = item, ["ü.\"k"] = item }).Prepend([]),
-        _ => LimitsOf(shape.Inner!).Select(Shape.StructOf),
+        _ => GetBoundaryValues(shape.Inner!).Select(Shape.StructOf),
     };
 
-    private static object? Any(Shape shape, Random random) => shape.Kind switch
+    private static object? GenerateValue(Shape shape, Random random) => shape.Kind switch
     {
         Kind.Boolean => random.Next(2) == 0,
         Kind.Int8 or Kind.Int16 or Kind.Int32 or Kind.Int64 => random.NextInt64(long.MinValue, long.MaxValue) >> random.Next(64 - BitsOf(shape), 64),
         Kind.Float => (random.NextSingle() - 0.5f) * MathF.Pow(10, random.Next(-37, 38)),
         Kind.Double => (random.NextDouble() - 0.5) * Math.Pow(10, random.Next(2) == 0 ? random.Next(-300, 300) : random.Next(-5, 20)),
-        Kind.Text => string.Concat(Some(random, 20, () => char.ConvertFromUtf32(random.Next(3) switch
+        Kind.Text => string.Concat(GenerateList(random, 20, () => char.ConvertFromUtf32(random.Next(3) switch
         {
             0 => random.Next(0x80),
             1 => random.Next(0xd800),
             _ => random.Next(0x10000, 0x110000),
         }))),
-        Kind.Bytes => Some(random, 200, () => (byte)random.Next(256)).ToArray(),
-        Kind.Decimal => BigDecimal.Parse($"{(random.Next(2) == 0 ? "-" : "")}0{string.Concat(Some(random, shape.Precision, () => random.Next(10)))}")
+        Kind.Bytes => GenerateList(random, 200, () => (byte)random.Next(256)).ToArray(),
+        Kind.Decimal => BigDecimal.Parse($"{(random.Next(2) == 0 ? "-" : "")}0{string.Concat(GenerateList(random, shape.Precision, () => random.Next(10)))}")
             with
         { Scale = shape.Scale },
         Kind.Date => random.NextInt64(FirstDay, LastDay),
         Kind.Time => random.NextInt64(Day),
         Kind.Timestamp => random.NextInt64(FirstDay * Day, LastDay * Day),
         Kind.Enum => Shape.Symbols[random.Next(Shape.Symbols.Length)],
-        Kind.Union => Any(random.Next(2) == 0 ? Shape.Int32 : Text, random),
-        Kind.Optional => random.Next(3) == 0 ? null : Any(shape.Inner!, random),
-        Kind.Array => Some(random, 4, () => Any(shape.Inner!, random)),
-        Kind.Map => Some(random, 4, () => Any(shape.Inner!, random)).Index()
-            .ToDictionary(entry => $"{Any(Text, random)}{entry.Index}", entry => entry.Item),
-        _ => Shape.StructOf(Any(shape.Inner!, random)),
+        Kind.Union => GenerateValue(random.Next(2) == 0 ? Shape.Int32 : Text, random),
+        Kind.Optional => random.Next(3) == 0 ? null : GenerateValue(shape.Inner!, random),
+        Kind.Array => GenerateList(random, 4, () => GenerateValue(shape.Inner!, random)),
+        Kind.Map => GenerateList(random, 4, () => GenerateValue(shape.Inner!, random)).Index()
+            .ToDictionary(entry => $"{GenerateValue(Text, random)}{entry.Index}", entry => entry.Item),
+        _ => Shape.StructOf(GenerateValue(shape.Inner!, random)),
     };
 
     private static int BitsOf(Shape shape) => 8 << (shape.Kind - Kind.Int8);
 
-    private static List<T> Some<T>(Random random, int max, Func<T> next) => [.. Enumerable.Range(0, random.Next(1, max + 1)).Select(_ => next())];
+    private static List<T> GenerateList<T>(Random random, int max, Func<T> next) => [.. Enumerable.Range(0, random.Next(1, max + 1)).Select(_ => next())];
 }

@@ -35,9 +35,9 @@ internal static class Spelling
     /// <summary>As <see cref="InJson"/>, with dates and times in ISO 8601.</summary>
     public static object InText(Shape leaf, object value) => (leaf.Kind, value) switch
     {
-        (Kind.Date, long days) => DateText(days),
-        (Kind.Time, long ms) => TimeText(ms),
-        (Kind.Timestamp, long ms) => $"{DateText(Split(ms, Day).Whole)}T{TimeText(Split(ms, Day).Left)}",
+        (Kind.Date, long days) => FormatDate(days),
+        (Kind.Time, long ms) => FormatTime(ms),
+        (Kind.Timestamp, long ms) => $"{FormatDate(FloorDivRem(ms, Day).Whole)}T{FormatTime(FloorDivRem(ms, Day).Left)}",
         _ => InJson(leaf, value),
     };
 
@@ -66,7 +66,7 @@ internal static class Spelling
         (Kind.Date, long days) => GetDateFields(days),
         (Kind.Time, long ms) =>
             [(1, "hours", ms / 3_600_000), (2, "minutes", ms / 60_000 % 60), (3, "seconds", ms / 1000 % 60), (4, "nanos", ms % 1000 * 1_000_000)],
-        (Kind.Timestamp, long ms) => [(1, "seconds", Split(ms, 1000).Whole), (2, "nanos", Split(ms, 1000).Left * 1_000_000)],
+        (Kind.Timestamp, long ms) => [(1, "seconds", FloorDivRem(ms, 1000).Whole), (2, "nanos", FloorDivRem(ms, 1000).Left * 1_000_000)],
         _ => [(1, "value", InAvro(leaf, value)), (3, "scale", (long)leaf.Scale)],
     };
 
@@ -86,28 +86,28 @@ internal static class Spelling
 
     private static (int Number, string Name, object Value)[] GetDateFields(long days)
     {
-        var (year, date) = CivilOf(days);
+        var (year, date) = ToCivilDate(days);
         return [(1, "year", year), (2, "month", (long)date.Month), (3, "day", (long)date.Day)];
     }
 
-    private static string DateText(long days)
+    private static string FormatDate(long days)
     {
-        var (year, date) = CivilOf(days);
+        var (year, date) = ToCivilDate(days);
         return string.Create(CultureInfo.InvariantCulture, $"{(year > 9999 ? "+" : "")}{year:0000}-{date:MM-dd}");
     }
 
-    private static string TimeText(long ms) =>
+    private static string FormatTime(long ms) =>
         string.Create(CultureInfo.InvariantCulture, $"{ms / 3_600_000:00}:{ms / 60_000 % 60:00}:{ms / 1000 % 60:00}.{ms % 1000:000}");
 
     /// <summary>The year, and a date with the same month and day: the calendar repeats after 400 years.</summary>
-    private static (long Year, DateOnly Date) CivilOf(long days)
+    private static (long Year, DateOnly Date) ToCivilDate(long days)
     {
-        var (eras, rest) = Split(days - Samples.FirstDay, DaysOf400Years);
+        var (eras, rest) = FloorDivRem(days - Samples.FirstDay, DaysOf400Years);
         var date = DateOnly.FromDayNumber((int)rest);
         return (date.Year + (eras * 400), date);
     }
 
-    private static (long Whole, long Left) Split(long number, long unit)
+    private static (long Whole, long Left) FloorDivRem(long number, long unit)
     {
         var (whole, left) = Math.DivRem(number, unit);
         return left < 0 ? (whole - 1, left + unit) : (whole, left);

@@ -31,7 +31,7 @@ internal static partial class Trees
     public static object? Parse(byte[] json)
     {
         using var document = JsonDocument.Parse(json);
-        return Of(document.RootElement);
+        return ToTree(document.RootElement);
     }
 
     /// <summary>The member at the end of a path; null if there is none.</summary>
@@ -79,10 +79,10 @@ internal static partial class Trees
         return left.WithScale(scale) == right.WithScale(scale);
     }
 
-    private static object? Of(JsonElement json) => json.ValueKind switch
+    private static object? ToTree(JsonElement json) => json.ValueKind switch
     {
-        JsonValueKind.Object => json.EnumerateObject().ToDictionary(property => property.Name, property => Of(property.Value)),
-        JsonValueKind.Array => json.EnumerateArray().Select(Of).ToList(),
+        JsonValueKind.Object => json.EnumerateObject().ToDictionary(property => property.Name, property => ToTree(property.Value)),
+        JsonValueKind.Array => json.EnumerateArray().Select(ToTree).ToList(),
         // GetString refuses half an emoji.
         JsonValueKind.String => Regex.Unescape(json.GetRawText()[1..^1]),
         JsonValueKind.Number => new Number(json.GetRawText()),

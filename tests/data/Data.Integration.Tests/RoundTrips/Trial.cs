@@ -35,14 +35,14 @@ internal sealed partial class Trial(TestNode node, Cell cell)
 
     private async Task WriteAsync(Way way, List<object?> rows)
     {
-        var taken = rows.Select((row, index) => (Row: row, Sent: new Sent($"{way.Name} #{index}", Spell(row, way.Taken))))
-            .Where(entry => entry.Sent.Row is not OverflowException && !Passes(way, way, entry.Row)).ToList();
+        var taken = rows.Select((row, index) => (Row: row, Sent: new Sent($"{way.Name} #{index}", ConvertToNotation(row, way.Taken))))
+            .Where(entry => entry.Sent.Row is not OverflowException && !IsSkipped(way, way, entry.Row)).ToList();
         var sending = new List<Task>();
         foreach (var ((row, sent), result) in taken.Zip(await way.WriteAsync(cell, taken.ConvertAll(entry => entry.Sent))))
         {
             if (result is Rejection or Exception)
             {
-                Judge(way, row, result, way, isWriting: true);
+                CheckResult(way, row, result, way, isWriting: true);
                 continue;
             }
 
@@ -63,16 +63,16 @@ internal sealed partial class Trial(TestNode node, Cell cell)
         foreach (var (record, got) in records.Zip(results))
         {
             var (writer, row) = _written[record.Key];
-            if ((writer is not LooseJson || way.ReadsLooseJson) && !Passes(way, writer, row))
+            if ((writer is not LooseJson || way.ReadsLooseJson) && !IsSkipped(way, writer, row))
             {
-                Judge(way, row, writer is LooseJson ? LooseJson.Tighten(got) : got, writer, isWriting: false);
+                CheckResult(way, row, writer is LooseJson ? LooseJson.Tighten(got) : got, writer, isWriting: false);
             }
         }
     }
 
-    private void Judge(Way way, object? row, object? actual, Way writer, bool isWriting)
+    private void CheckResult(Way way, object? row, object? actual, Way writer, bool isWriting)
     {
-        var expected = Spell(row, way.Shown);
+        var expected = ConvertToNotation(row, way.Shown);
         var unsupportedLeaves = cell.Row.LeavesOf(row).FindAll(leaf =>
             cell.Lacks(leaf.Shape, leaf.Value) || way.Lacks(cell, leaf.Shape, leaf.Value) || (isWriting && leaf.Value is Samples.HalfAnEmoji));
         var fault = actual switch
@@ -80,27 +80,27 @@ internal sealed partial class Trial(TestNode node, Cell cell)
             Unjudged => null,
             Exception e => $"{e.GetType().Name}: {e.Message} {e.StackTrace?.Split('\n').FirstOrDefault(line => line.Contains(":line"))?.Trim()}",
             Rejection error when unsupportedLeaves.Count == 0 => $"refused: {error.Message ?? "the row is left out"}",
-            Rejection { Message: { } message } when !unsupportedLeaves.Exists(leaf => Names(message, leaf.Shape, leaf.Value)) => $"names no value: {message}",
+            Rejection { Message: { } message } when !unsupportedLeaves.Exists(leaf => MentionsValue(message, leaf.Shape, leaf.Value)) => $"names no value: {message}",
             Rejection => null,
-            _ when expected is OverflowException => $"got {Cut(actual)} in place of an error",
-            _ => Trees.AreSame(cell.Row, expected, actual) ? null : $"got {Cut(actual)} in place of {Cut(expected)}",
+            _ when expected is OverflowException => $"got {ToShortJson(actual)} in place of an error",
+            _ => Trees.AreSame(cell.Row, expected, actual) ? null : $"got {ToShortJson(actual)} in place of {ToShortJson(expected)}",
         };
         if (fault is not null)
         {
-            _faults.Add(($"{cell.Format}: {way.Name} {(isWriting ? "writes" : "reads")} {Cut(row)}: {fault}", writer.Name));
+            _faults.Add(($"{cell.Format}: {way.Name} {(isWriting ? "writes" : "reads")} {ToShortJson(row)}: {fault}", writer.Name));
         }
     }
 
-    private bool Passes(Way way, Way writer, object? row) =>
+    private bool IsSkipped(Way way, Way writer, object? row) =>
         cell.Row.LeavesOf(row).Exists(leaf => way.Passes(cell, writer, leaf.Shape, leaf.Value));
 
     /// <summary>Whether a message has the value, the name of its field, or words for the value.</summary>
-    private static bool Names(string message, Shape leaf, object value) => Field().IsMatch(message)
+    private static bool MentionsValue(string message, Shape leaf, object value) => Field().IsMatch(message)
         || new[] { (value as BigDecimal?)?.Unscaled ?? value, Spelling.InText(leaf, value) }
             .Any(item => message.Contains(Trees.Json(item).Trim('"'), StringComparison.OrdinalIgnoreCase));
 
     /// <returns>The exception, if the notation has no place for a leaf.</returns>
-    private object? Spell(object? row, Func<Cell, Shape, object, object> notation)
+    private object? ConvertToNotation(object? row, Func<Cell, Shape, object, object> notation)
     {
         try
         {
@@ -112,7 +112,7 @@ internal sealed partial class Trial(TestNode node, Cell cell)
         }
     }
 
-    private static string Cut(object? tree)
+    private static string ToShortJson(object? tree)
     {
         var text = Trees.Json(tree);
         return text.Length > 150 ? $"{text[..150]}…" : text;

@@ -135,13 +135,13 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         await Client.ScheduleAsync(topic.Name, "before", "small", Now);
         await Client.ScheduleAsync(topic.Name, "large", new string('v', 2000), Now);
         await Client.ScheduleAsync(topic.Name, "after", "small", Now);
-        await LimitAsync(topic.Target, maxBytes: 1000);
+        await SetMaxMessageBytesAsync(topic.Target, maxBytes: 1000);
         await topic.SetAsync(Paused, "false");
         var stuck = await topic.StatusAsync(node.Node, status => status.Pending == 1 && NamesRejection(status));
         Assert.Equal(1, stuck.Overdue);
         Assert.StartsWith("The schedule at offset 1 was rejected.", stuck.Problem, StringComparison.Ordinal);
 
-        await LimitAsync(topic.Target, maxBytes: 10_000);
+        await SetMaxMessageBytesAsync(topic.Target, maxBytes: 10_000);
         Assert.Equal(["before", "after", "large"], (await topic.ReceiveAsync(3)).Select(record => record.Key));
 
         // A record that an open transaction holds back is not blamed on the old rejection, and has not stalled since its time in the past.
@@ -167,12 +167,12 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
             await Client.ScheduleAsync(topic.Name, key, "value", Now);
         }
 
-        await LimitAsync(topic.Name, maxBytes: 600);
+        await SetMaxMessageBytesAsync(topic.Name, maxBytes: 600);
         await topic.SetAsync(Paused, "false");
         var stuck = await topic.StatusAsync(node.Node, status => status.Pending == 1 && NamesRejection(status));
         Assert.Contains("offset 1 was rejected. The schedule topic refuses its tombstone.", stuck.Problem, StringComparison.Ordinal);
 
-        await LimitAsync(topic.Name, maxBytes: 10_000);
+        await SetMaxMessageBytesAsync(topic.Name, maxBytes: 10_000);
         Assert.Equal(keys, (await topic.ReceiveAsync(3)).Select(record => record.Key));
     }
 
@@ -310,7 +310,7 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
     private static bool NamesRejection(ScheduleStatus status) => status.Problem?.Contains("was rejected", StringComparison.Ordinal) is true;
 
     /// <summary>A replica gets its new settings after the response.</summary>
-    private async Task LimitAsync(string topic, int maxBytes)
+    private async Task SetMaxMessageBytesAsync(string topic, int maxBytes)
     {
         await Client.Admin.AlterConfigAsync(ConfigResource.Topic(topic), "max.message.bytes", $"{maxBytes}");
         await Wait.UntilAsync(() => node.Node.Replicas.Find(new TopicPartition(topic, 0))?.Log.Settings.MaxMessageBytes == maxBytes);

@@ -28,7 +28,7 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
     public async Task A_schedule_needs_one_valid_time(string reason, params string[] headers)
     {
         var topic = await CreateAsync(node.Client);
-        await RejectsAsync(reason, topic.SendAsync("key", "value", headers));
+        await AssertRejectedAsync(reason, topic.SendAsync("key", "value", headers));
     }
 
     [Fact]
@@ -36,9 +36,9 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
     {
         var topic = await CreateAsync(node.Client);
         await topic.SendAsync(new string('k', 1024), "value", "milena.deliver.after=366d");
-        await RejectsAsync("may have 1024 bytes", topic.SendAsync(new string('k', 1025), "value", Soon));
-        await RejectsAsync("needs a key", topic.SendAsync(null, "value", Soon));
-        await RejectsAsync("cannot have a delivery time", topic.SendAsync("key", null, Soon));
+        await AssertRejectedAsync("may have 1024 bytes", topic.SendAsync(new string('k', 1025), "value", Soon));
+        await AssertRejectedAsync("needs a key", topic.SendAsync(null, "value", Soon));
+        await AssertRejectedAsync("cannot have a delivery time", topic.SendAsync("key", null, Soon));
     }
 
     [Fact]
@@ -47,7 +47,7 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
         var topic = await CreateAsync(node.Client, settings: "max.message.bytes=600");
         await using var producer = node.Client.CreateProducer(new ProducerOptions { Compression = CompressionCodec.Zstd });
         var text = Serdes.For<string>();
-        await RejectsAsync("The tombstone of", producer.ScheduleAsync(topic.Name, new string('k', 1000), "value", text, text, Now).AsTask());
+        await AssertRejectedAsync("The tombstone of", producer.ScheduleAsync(topic.Name, new string('k', 1000), "value", text, text, Now).AsTask());
     }
 
     [Theory]
@@ -59,7 +59,7 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
         var topic = await CreateAsync(node.Client);
         await topic.SendAsync("key", new string('v', 1000), Soon, "milena.deliver.key");
         await Admin.AlterConfigAsync(ConfigResource.Topic(topic.Target), setting, value);
-        await RejectsAsync(reason, topic.SendAsync("key", new string('v', 1000), Soon, "milena.deliver.key"));
+        await AssertRejectedAsync(reason, topic.SendAsync("key", new string('v', 1000), Soon, "milena.deliver.key"));
     }
 
     [Fact]
@@ -67,9 +67,9 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
     {
         var topic = await CreateAsync(node.Client);
         await Admin.AlterConfigAsync(ConfigResource.Topic(topic.Target), KeyIndexes.Setting, "true");
-        await RejectsAsync("key index is 4096", topic.SendAsync("key", "value", Soon, $"milena.deliver.key={new string('k', 4097)}"));
+        await AssertRejectedAsync("key index is 4096", topic.SendAsync("key", "value", Soon, $"milena.deliver.key={new string('k', 4097)}"));
         await Admin.AlterConfigAsync(ConfigResource.Topic(topic.Target), KeyIndexes.ConditionalOnlySetting, "true");
-        await RejectsAsync("only conditional appends", topic.SendAsync("key", "value", Soon));
+        await AssertRejectedAsync("only conditional appends", topic.SendAsync("key", "value", Soon));
     }
 
     [Fact]
@@ -77,7 +77,7 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
     {
         var topic = await CreateAsync(node.Client);
         await Admin.DeleteTopicAsync(topic.Target);
-        await RejectsAsync("does not exist", topic.SendAsync("key", "value", Soon));
+        await AssertRejectedAsync("does not exist", topic.SendAsync("key", "value", Soon));
         Assert.Equal(0, (await topic.SendAsync("key", null)).Offset);
     }
 
@@ -87,8 +87,8 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
         var topic = await CreateAsync(node.Client);
         await using var alice = node.ClientOf(Principal.User("alice"));
         await AllowAsync(topic.Name);
-        await RejectsAsync(nameof(ErrorCode.TopicAuthorizationFailed), alice.ScheduleAsync(topic.Name, "key", "denied", Now).AsTask());
-        await RejectsAsync(nameof(ErrorCode.TopicAuthorizationFailed), alice.CancelScheduleAsync(topic.Name, "key").AsTask());
+        await AssertRejectedAsync(nameof(ErrorCode.TopicAuthorizationFailed), alice.ScheduleAsync(topic.Name, "key", "denied", Now).AsTask());
+        await AssertRejectedAsync(nameof(ErrorCode.TopicAuthorizationFailed), alice.CancelScheduleAsync(topic.Name, "key").AsTask());
 
         // SQL asks the same authorizer before it writes for a user.
         Assert.False(IsAllowed(Principal.User("alice"), Operation.Write, Resource.Topic(topic.Name)));
@@ -118,12 +118,12 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
     {
         var topic = await CreateAsync(node.Client);
         await Admin.CreateTopicAsync("filled", 1, 1, new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
-        await RejectsAsync("when a topic is created", Admin.AlterConfigAsync(ConfigResource.Topic("filled"), TargetSetting, topic.Target));
-        await RejectsAsync("when a topic is created", topic.SetAsync(TargetSetting, "filled"));
-        await RejectsAsync("when a topic is created", Admin.AlterConfigsAsync(ConfigResource.Topic(topic.Name), [ConfigChange.Reset(TargetSetting)]));
-        await RejectsAsync("cleanup.policy=compact", topic.SetAsync("cleanup.policy", "compact,delete"));
-        await RejectsAsync("cannot change", Admin.CreatePartitionsAsync(topic.Name, 2));
-        await RejectsAsync("no effect", Admin.AlterConfigAsync(ConfigResource.Topic("filled"), "milena.schedule.paused", "true"));
+        await AssertRejectedAsync("when a topic is created", Admin.AlterConfigAsync(ConfigResource.Topic("filled"), TargetSetting, topic.Target));
+        await AssertRejectedAsync("when a topic is created", topic.SetAsync(TargetSetting, "filled"));
+        await AssertRejectedAsync("when a topic is created", Admin.AlterConfigsAsync(ConfigResource.Topic(topic.Name), [ConfigChange.Reset(TargetSetting)]));
+        await AssertRejectedAsync("cleanup.policy=compact", topic.SetAsync("cleanup.policy", "compact,delete"));
+        await AssertRejectedAsync("cannot change", Admin.CreatePartitionsAsync(topic.Name, 2));
+        await AssertRejectedAsync("no effect", Admin.AlterConfigAsync(ConfigResource.Topic("filled"), "milena.schedule.paused", "true"));
     }
 
     [Theory]
@@ -137,37 +137,37 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
     [InlineData("settings of its target", "orders", "milena.key.index=true")]
     [InlineData("dead letters", "orders", "errors.deadletterqueue.group.enable=true")]
     public Task A_schedule_topic_needs_fitting_settings(string reason, string target, params string[] settings) =>
-        RejectsAsync(reason, Admin.CreateTopicAsync("new", 1, 1, SettingsFor(target, settings)));
+        AssertRejectedAsync(reason, Admin.CreateTopicAsync("new", 1, 1, SettingsFor(target, settings)));
 
     [Fact]
     public async Task Schedule_topics_form_no_chain()
     {
         await Admin.CreateTopicAsync("first", 1, 1, SettingsFor("second"));
-        await RejectsAsync("cannot itself be", Admin.CreateTopicAsync("second", 1, 1, SettingsFor("third")));
-        await RejectsAsync("cannot itself be", Admin.CreateTopicAsync("zeroth", 1, 1, SettingsFor("first")));
+        await AssertRejectedAsync("cannot itself be", Admin.CreateTopicAsync("second", 1, 1, SettingsFor("third")));
+        await AssertRejectedAsync("cannot itself be", Admin.CreateTopicAsync("zeroth", 1, 1, SettingsFor("first")));
 
         // The topics of one request do not see each other.
         NewTopic[] cycle = [new("ping") { Configs = SettingsFor("pong") }, new("pong") { Configs = SettingsFor("ping") }];
         (await Admin.CreateTopicsAsync(cycle)).ThrowIfFailed();
-        await RejectsAsync("is itself a schedule topic", node.Client.ScheduleAsync("ping", "key", "value", Now).AsTask());
+        await AssertRejectedAsync("is itself a schedule topic", node.Client.ScheduleAsync("ping", "key", "value", Now).AsTask());
     }
 
     [Fact]
     public async Task The_client_schedules_nothing_in_an_ordinary_topic_and_creates_none()
     {
         var topic = await CreateAsync(node.Client);
-        await RejectsAsync("is no schedule topic", node.Client.ScheduleAsync(topic.Target, "key", "value", Tomorrow).AsTask());
-        await RejectsAsync("is no schedule topic", node.Client.CancelScheduleAsync(topic.Target, "key").AsTask());
+        await AssertRejectedAsync("is no schedule topic", node.Client.ScheduleAsync(topic.Target, "key", "value", Tomorrow).AsTask());
+        await AssertRejectedAsync("is no schedule topic", node.Client.CancelScheduleAsync(topic.Target, "key").AsTask());
         Assert.Empty(await topic.ReadAllAsync(topic.Target));
 
-        await RejectsAsync("mistyped", node.Client.ScheduleAsync("mistyped", "key", "value", Tomorrow).AsTask());
+        await AssertRejectedAsync("mistyped", node.Client.ScheduleAsync("mistyped", "key", "value", Tomorrow).AsTask());
         Assert.Null(node.Node.Metadata.Current.FindTopic("mistyped"));
     }
 
     private bool IsAllowed(Principal principal, Operation operation, Resource resource) =>
         node.Node.Context.Cluster.Authorizer!.IsAllowed(principal, "127.0.0.1", operation, resource);
 
-    private static async Task RejectsAsync(string reason, Task call)
+    private static async Task AssertRejectedAsync(string reason, Task call)
     {
         var error = await Assert.ThrowsAnyAsync<ClientException>(() => call);
         Assert.Contains(reason, error.Message, StringComparison.Ordinal);

@@ -48,7 +48,7 @@ public sealed class ScheduleIndexTests : IDisposable
             var ordered = model.Values.OrderBy(entry => (entry.RetryMs, entry.Schedule.DueMs, entry.Schedule.Offset)).ToList();
             AssertFirst(ordered.Where(entry => entry.RetryMs == 0 && entry.Schedule.DueMs <= nowMs), due);
             AssertFirst(ordered.Where(entry => entry.RetryMs > 0 && entry.RetryMs <= nowMs), retries);
-            Assert.Equal(ordered.Min(entry => entry.RetryMs > 0 ? entry.RetryMs : entry.Schedule.DueMs), _index.NextMs());
+            Assert.Equal(ordered.Min(entry => entry.RetryMs > 0 ? entry.RetryMs : entry.Schedule.DueMs), _index.FindNextDeliveryMs());
             var overdue = ordered.Count(entry => entry.RetryMs > 0 || entry.Schedule.DueMs < nowMs);
             var postponed = ordered.Count(entry => entry.RetryMs > 0);
             Assert.Equal((model.Count, overdue, postponed, ordered.Min(entry => entry.Schedule.DueMs)), _index.Count(nowMs));

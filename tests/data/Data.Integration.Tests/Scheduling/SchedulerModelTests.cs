@@ -46,7 +46,7 @@ public sealed class SchedulerModelTests
         var disposals = new List<Task>();
         for (var life = 0; !writing.IsCompleted; life++)
         {
-            var (transport, killed) = Doomed(requests: random.Next(1, 16), isResponseLost: random.Next(2) == 0, survives: random.Next(4) == 0);
+            var (transport, killed) = CreateFailingTransport(requests: random.Next(1, 16), isResponseLost: random.Next(2) == 0, survives: random.Next(4) == 0);
             var scheduler = Start(transport, life);
             await Task.WhenAny(killed, writing).InTime();
             disposals.Add(scheduler.DisposeAsync().AsTask());
@@ -55,7 +55,7 @@ public sealed class SchedulerModelTests
         await writing;
         await using var last = Start(new WatchedTransport(), life: -1);
         await Task.WhenAll(disposals).InTime();
-        await CheckAsync(topic, () => [last.ReadStatus()]);
+        await AssertMatchesModelAsync(topic, () => [last.ReadStatus()]);
 
         PartitionScheduler Start(WatchedTransport transport, int life) => new(
             partition,
@@ -84,7 +84,7 @@ public sealed class SchedulerModelTests
         await writing.InTime();
 
         var survivors = Enumerable.Range(1, 3).Where(id => id != killed).Select(id => cluster[id].Context.Get<SchedulerService>()).ToList();
-        await CheckAsync(topic, () => [.. survivors.SelectMany(service => service.ReadStatus())]);
+        await AssertMatchesModelAsync(topic, () => [.. survivors.SelectMany(service => service.ReadStatus())]);
     }
 
     [Fact]
@@ -138,7 +138,7 @@ public sealed class SchedulerModelTests
 
     /// <summary>A transport that dies at one of the requests of a transaction, before it is sent or before its response is seen.</summary>
     /// <param name="survives">Whether the transport keeps working, so that its scheduler competes with the next one for a moment.</param>
-    private static (WatchedTransport Transport, Task Killed) Doomed(int requests, bool isResponseLost, bool survives)
+    private static (WatchedTransport Transport, Task Killed) CreateFailingTransport(int requests, bool isResponseLost, bool survives)
     {
         var killed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         void CountOrFailRequest(ApiKey key, bool counts)
@@ -195,7 +195,7 @@ public sealed class SchedulerModelTests
         }
     }
 
-    private async Task CheckAsync(ScheduledTopic topic, Func<IReadOnlyList<ScheduleStatus>> readStatus)
+    private async Task AssertMatchesModelAsync(ScheduledTopic topic, Func<IReadOnlyList<ScheduleStatus>> readStatus)
     {
         var waiting = _changes.Values.Select(changes => changes.LastOrDefault()).Where(change => change is { Value: not null, IsFar: true })
             .Select(change => change!.Value).Order(StringComparer.Ordinal).ToList();

@@ -12,7 +12,7 @@ public sealed class AvroReflectionTests
     [Fact]
     public void A_record_comes_back_as_it_was()
     {
-        var read = Through<Everything, Everything>(Everything.Sample);
+        var read = RoundTrip<Everything, Everything>(Everything.Sample);
         // Of a time with an offset, the moment is kept.
         Assert.Equal(
             JsonSerializer.Serialize(Everything.Sample with { Until = Everything.Sample.Until!.Value.ToUniversalTime() }),
@@ -30,7 +30,7 @@ public sealed class AvroReflectionTests
     public void A_decimal_has_the_scale_that_was_declared(string written, string declared, string plain)
     {
         var value = JsonSerializer.Deserialize<decimal>(written);
-        Assert.Equal($$"""{"Declared":{{declared}},"Plain":{{plain}}}""", JsonSerializer.Serialize(Through<Prices, Prices>(new(value, value))));
+        Assert.Equal($$"""{"Declared":{{declared}},"Plain":{{plain}}}""", JsonSerializer.Serialize(RoundTrip<Prices, Prices>(new(value, value))));
     }
 
     [Fact]
@@ -54,7 +54,7 @@ public sealed class AvroReflectionTests
     {
         var schema = Avro.Schema.Parse(SchemaOf<Everything>().CanonicalText);
         var record = new GenericDatumReader<GenericRecord>(schema, schema)
-            .Read(null!, new BinaryDecoder(new MemoryStream(Written(Everything.Sample))));
+            .Read(null!, new BinaryDecoder(new MemoryStream(Serialize(Everything.Sample))));
         Assert.Equal((Everything.Sample.Text, Everything.Sample.At, Everything.Sample.Id), (record["Text"], record["At"], record["Id"]));
         Assert.Equal((new Avro.AvroDecimal(-12.50m), Everything.Sample.Alarm), (record["Price"], record["Alarm"]));
         Assert.Equal("MIDDLE", ((GenericEnum)record["Level"]).Value);
@@ -64,25 +64,25 @@ public sealed class AvroReflectionTests
     public void A_type_may_contain_itself()
     {
         var tree = new Tree { Name = "root", Branches = [new() { Name = "left", Next = new() { Name = "behind" } }, new() { Name = "right" }] };
-        Assert.Equal(JsonSerializer.Serialize(tree), JsonSerializer.Serialize(Through<Tree, Tree>(tree)));
+        Assert.Equal(JsonSerializer.Serialize(tree), JsonSerializer.Serialize(RoundTrip<Tree, Tree>(tree)));
 
         var ring = new Tree();
         ring.Next = ring;
-        Assert.Contains("contain itself", Assert.Throws<FormatException>(() => Written(ring)).Message, StringComparison.Ordinal);
+        Assert.Contains("contain itself", Assert.Throws<FormatException>(() => Serialize(ring)).Message, StringComparison.Ordinal);
     }
 
     [Fact]
     public void Old_data_is_read_with_a_new_type_and_new_data_with_an_old_one()
     {
-        Assert.Equal(new Versions.V2(30, null, "Alice", 3, "IT"), Through<Versions.V1, Versions.V2>(new("Alice", 30)));
-        var problem = Assert.Throws<InvalidSchemaException>(() => Through<Versions.V1, Versions.Incompatible>(new("Alice", 30)));
+        Assert.Equal(new Versions.V2(30, null, "Alice", 3, "IT"), RoundTrip<Versions.V1, Versions.V2>(new("Alice", 30)));
+        var problem = Assert.Throws<InvalidSchemaException>(() => RoundTrip<Versions.V1, Versions.Incompatible>(new("Alice", 30)));
         Assert.Contains("IsNew", problem.Message, StringComparison.Ordinal);
     }
 
     [Fact]
     public void A_null_that_must_not_be_is_named()
     {
-        var problem = Assert.Throws<FormatException>(() => Written(new Address(null!)));
+        var problem = Assert.Throws<FormatException>(() => Serialize(new Address(null!)));
         Assert.StartsWith("Address.Street is null", problem.Message, StringComparison.Ordinal);
     }
 
@@ -120,7 +120,7 @@ public sealed class AvroReflectionTests
             () => registry.Json<(int Sum, int Count)>(), () => registry.Json<List<(int Sum, int Count)>>(),
         ];
         Assert.All(losing, make => Assert.Contains("empty", Assert.Throws<NotSupportedException>(make).Message, StringComparison.Ordinal));
-        Assert.Equal(new Ping(), Through<Ping, Ping>(new()));
+        Assert.Equal(new Ping(), RoundTrip<Ping, Ping>(new()));
         Assert.NotNull(registry.Json<Ping>());
         Assert.NotNull(registry.Json<(int Sum, int Count)>(new() { Json = new() { IncludeFields = true } }));
     }
@@ -132,13 +132,13 @@ public sealed class AvroReflectionTests
     {
         Check(new { Sum = 9L, Count = 2 });
 
-        static void Check<T>(T value) => Assert.Equal(("AnonymousOfInt64AndInt32", value), (SchemaOf<T>().Name, Through<T, T>(value)));
+        static void Check<T>(T value) => Assert.Equal(("AnonymousOfInt64AndInt32", value), (SchemaOf<T>().Name, RoundTrip<T, T>(value)));
     }
 
     [Fact]
     public void Damaged_data_is_refused()
     {
-        var data = Written(Everything.Sample);
+        var data = Serialize(Everything.Sample);
         var read = new PlainAvro<Everything>(null).CreateReader(SchemaOf<Everything>());
         for (var length = 0; length < data.Length; length++)
         {
@@ -168,12 +168,12 @@ public sealed class AvroReflectionTests
 
     private static ParsedSchema SchemaOf<T>() => ParsedSchema.Parse(SchemaFormat.Avro, new PlainAvro<T>(null).SchemaOf(default!).Definition.Text);
 
-    private static byte[] Written<T>(T value)
+    private static byte[] Serialize<T>(T value)
     {
         var data = new ArrayBufferWriter<byte>();
         new PlainAvro<T>(null).CreateWriter(SchemaOf<T>())(value, data);
         return data.WrittenSpan.ToArray();
     }
 
-    private static TRead Through<TWritten, TRead>(TWritten value) => new PlainAvro<TRead>(null).CreateReader(SchemaOf<TWritten>())(Written(value));
+    private static TRead RoundTrip<TWritten, TRead>(TWritten value) => new PlainAvro<TRead>(null).CreateReader(SchemaOf<TWritten>())(Serialize(value));
 }

@@ -46,7 +46,7 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     [InlineData("AES256_SIV")]
     public async Task Tagged_fields_are_encrypted_in_each_format(string algorithm)
     {
-        var rule = Rule(parameter: ("encrypt.dek.algorithm", algorithm));
+        var rule = CreateRule(parameter: ("encrypt.dek.algorithm", algorithm));
         await RegisterAsync("avro", PersonSchema, rule);
         await RegisterAsync("json", """{"properties":{"Mail":{"type":["null","string"],"confluent:tags":["PII"]}}}""", rule, "JSON");
         await RegisterAsync(
@@ -70,7 +70,7 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         async Task CheckAsync<T>(string topic, T value, Func<SchemaRegistryClient, ISerde<T>> serdeOf)
         {
             var bytes = await serdeOf(_registry).WriteAsync(value, topic);
-            AssertHidden(bytes);
+            AssertNoPlaintext(bytes);
             Assert.Equal(value, await serdeOf(other).ReadAsync(bytes, topic));
         }
     }
@@ -95,7 +95,7 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         "RX5tPwvzrrppE3EyhHdpAq8Usz59mm/vq3EiulQwrey1Voj5MDptb2dUT/FpnMPP")]
     public async Task Records_of_Confluents_serializer_are_read(string type, string algorithm, string expiryDays, string key, string data)
     {
-        var rule = Rule(type, parameter: ("encrypt.dek.algorithm", algorithm));
+        var rule = CreateRule(type, parameter: ("encrypt.dek.algorithm", algorithm));
         rule["params"]!["encrypt.dek.expiry.days"] = expiryDays;
         await RegisterAsync("users", PersonSchema, rule, list: type == "ENCRYPT" ? "domainRules" : "encodingRules");
         await _server.PostAsync("/dek-registry/v1/keks", new JsonObject { ["name"] = "people", ["kmsType"] = "local-kms", ["kmsKeyId"] = "mykey" });
@@ -107,7 +107,7 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     [Fact]
     public async Task A_whole_record_is_encrypted_on_its_way_through_a_topic()
     {
-        await RegisterAsync("sealed", PersonSchema, Rule("ENCRYPT_PAYLOAD"), list: "encodingRules");
+        await RegisterAsync("sealed", PersonSchema, CreateRule("ENCRYPT_PAYLOAD"), list: "encodingRules");
         var client = milena.Broker.Client;
         await client.SendAsync("sealed", 1, Alice, _registry.Avro<Person>(Latest));
 
@@ -115,13 +115,13 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         using var other = Connect(Secret);
         await using var consumer = client.CreateConsumer<int, Person>(["sealed"], group: null, values: other.Avro<Person>());
         Assert.Equal(Alice, (await consumer.NextAsync(deadline)).Value);
-        AssertHidden(await _registry.Avro<Person>(Latest).WriteAsync(Alice, "sealed"));
+        AssertNoPlaintext(await _registry.Avro<Person>(Latest).WriteAsync(Alice, "sealed"));
     }
 
     [Fact]
     public async Task A_person_whose_key_is_deleted_is_forgotten_by_running_readers_and_others_are_not()
     {
-        await RegisterAsync("users", PersonSchema, Rule("ENCRYPT_BY_OWNER", parameter: ("encrypt.owner.field", "Id")));
+        await RegisterAsync("users", PersonSchema, CreateRule("ENCRYPT_BY_OWNER", parameter: ("encrypt.owner.field", "Id")));
         var serde = _registry.Avro<Person>(Latest);
         var bob = new Person(2, "bob@example.org");
         var ofAlice = await serde.WriteAsync(Alice);
@@ -146,7 +146,7 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     [Fact]
     public async Task An_expired_key_gets_a_new_version_and_old_records_stay_readable()
     {
-        await RegisterAsync("users", PersonSchema, Rule(parameter: ("encrypt.dek.expiry.days", "1")));
+        await RegisterAsync("users", PersonSchema, CreateRule(parameter: ("encrypt.dek.expiry.days", "1")));
         var serde = _registry.Avro<Person>(Latest);
         var old = await serde.WriteAsync(Alice);
         _clock.Advance(TimeSpan.FromDays(2));
@@ -159,8 +159,8 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     [Fact]
     public async Task Without_the_key_a_record_is_never_written_and_is_read_only_as_its_rule_allows()
     {
-        await RegisterAsync("users", PersonSchema, Rule(onFailure: "NONE"));
-        await RegisterAsync("strict", PersonSchema, Rule());
+        await RegisterAsync("users", PersonSchema, CreateRule(onFailure: "NONE"));
+        await RegisterAsync("strict", PersonSchema, CreateRule());
         var bytes = await _registry.Avro<Person>(Latest).WriteAsync(Alice);
         var strict = await _registry.Avro<Person>(Latest).WriteAsync(Alice, "strict");
         foreach (var secret in new[] { null, "wrong" })
@@ -186,7 +186,7 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     [InlineData("""{"properties":{"Id":{}},"additionalProperties":{"type":"string","confluent:tags":["PII"]}}""")]
     public async Task A_tagged_value_that_cannot_be_encrypted_is_refused(string schema)
     {
-        await RegisterAsync("users", schema, Rule(), "JSON");
+        await RegisterAsync("users", schema, CreateRule(), "JSON");
         await AssertRejectedAsync("cannot be encrypted", () => _registry.Json<Person>(Latest).WriteAsync(Alice));
     }
 
@@ -209,7 +209,7 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     public async Task A_tag_anywhere_in_a_json_schema_keeps_its_value_from_being_written_in_clear(
         string schema, string data = """{"Id":1,"Mail":"a@example.org"}""")
     {
-        await RegisterAsync("users", WithTags(schema), Rule(), "JSON");
+        await RegisterAsync("users", WithTags(schema), CreateRule(), "JSON");
         await AssertRejectedAsync("cannot be encrypted", () => _registry.Json<JsonElement>(Latest).WriteAsync(JsonElement.Parse(data)));
     }
 
@@ -220,10 +220,10 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     [InlineData("""{"properties":{"Mail":TAGGED},"dependentSchemas":{"Id":MAIL}}""")]
     public async Task A_value_that_several_parts_of_a_json_schema_describe_is_encrypted(string schema)
     {
-        await RegisterAsync("users", WithTags(schema), Rule(), "JSON");
+        await RegisterAsync("users", WithTags(schema), CreateRule(), "JSON");
         var serde = _registry.Json<Person>(Latest);
         var bytes = await serde.WriteAsync(Alice);
-        AssertHidden(bytes);
+        AssertNoPlaintext(bytes);
         Assert.Equal(Alice, await serde.ReadAsync(bytes));
     }
 
@@ -234,7 +234,7 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
             {"oneOf":[{"properties":{"Id":{"const":2}}},
                       {"properties":{"Id":{"const":1},"Mail":{"type":"string","pattern":"@","confluent:tags":["PII"]}}}]}
             """;
-        await RegisterAsync("users", schema, Rule(), "JSON");
+        await RegisterAsync("users", schema, CreateRule(), "JSON");
         await AssertRejectedAsync("Readers would not decrypt", () => _registry.Json<Person>(Latest).WriteAsync(Alice));
     }
 
@@ -243,7 +243,7 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     {
         const int levels = 130;
         const string schema = """{"type":["null","object"],"properties":{"Mail":TAGGED,"Next":{"allOf":[{"anyOf":[{"$ref":"#"}]}]}}}""";
-        await RegisterAsync("users", WithTags(schema), Rule(), "JSON");
+        await RegisterAsync("users", WithTags(schema), CreateRule(), "JSON");
         var rules = DataRules.Of(await _registry.GetVersionAsync("users-value"), RuleMode.Write)!;
         var data = string.Concat(Enumerable.Repeat("""{"Next":""", levels)) + """{"Mail":"a"}""" + new string('}', levels);
         Assert.Contains("no encryption keys", Assert.Throws<RuleException>(() => rules.Run(Encoding.UTF8.GetBytes(data))).Message);
@@ -255,10 +255,10 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         await _server.RegisterAsync("person", PersonSchema);
         var first = RegistryInTest.Body("""{"type":"record","name":"Visit","fields":[{"name":"Guest","type":"Person"}]}""");
         first["references"] = JsonNode.Parse("""[{"name":"Person","subject":"person","version":1}]""");
-        first["ruleSet"] = new JsonObject { ["domainRules"] = new JsonArray(Rule()) };
+        first["ruleSet"] = new JsonObject { ["domainRules"] = new JsonArray(CreateRule()) };
         await _server.PostAsync("/subjects/users-value/versions", first);
 
-        AssertHidden(await _registry.Avro<Visit>(Latest).WriteAsync(new(Alice)));
+        AssertNoPlaintext(await _registry.Avro<Visit>(Latest).WriteAsync(new(Alice)));
         Assert.Equal(42210, (await Assert.ThrowsAsync<RegistryException>(() => _registry.Avro<Visit>().WriteAsync(new(Alice)))).ErrorCode);
     }
 
@@ -266,8 +266,8 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     public async Task A_producer_cannot_look_up_a_version_that_has_the_rule_and_not_yet_the_tag()
     {
         var untagged = PersonSchema.Replace(""","confluent:tags":["PII"]""", "", StringComparison.Ordinal);
-        await RegisterAsync("users", untagged, Rule());
-        await RegisterAsync("users", PersonSchema, Rule());
+        await RegisterAsync("users", untagged, CreateRule());
+        await RegisterAsync("users", PersonSchema, CreateRule());
 
         var serde = _registry.Avro<Person>(new() { AutoRegister = false, Schema = new(SchemaFormat.Avro, untagged) });
         Assert.Contains("in clear", (await Assert.ThrowsAsync<InvalidSchemaException>(() => serde.WriteAsync(Alice))).Message);
@@ -276,8 +276,8 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     [Fact]
     public async Task An_owner_that_another_rule_encrypts_is_refused_and_gets_no_keys()
     {
-        var first = Rule();
-        var second = Rule("ENCRYPT_BY_OWNER", parameter: ("encrypt.owner.field", "Mail"));
+        var first = CreateRule();
+        var second = CreateRule("ENCRYPT_BY_OWNER", parameter: ("encrypt.owner.field", "Mail"));
         second["name"] = "forget";
         second["tags"] = new JsonArray("OWN");
         var body = RegistryInTest.Body(RegistryInTest.Record("Note", "Text:string", "Mail:string"));
@@ -299,7 +299,7 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     {
         var body = RegistryInTest.Body(RegistryInTest.Record("Note", "Text:string", "Mail:string"));
         body["metadata"] = JsonNode.Parse("""{"tags":{"**Text":["PII"]}}""");
-        body["ruleSet"] = new JsonObject { ["domainRules"] = new JsonArray(Rule("ENCRYPT_BY_OWNER", parameter: ("encrypt.owner.field", "Mail"))) };
+        body["ruleSet"] = new JsonObject { ["domainRules"] = new JsonArray(CreateRule("ENCRYPT_BY_OWNER", parameter: ("encrypt.owner.field", "Mail"))) };
         await _server.PostAsync("/subjects/users-value/versions", body);
         await using var next = await RegistryInTest.StartAsync(milena.Broker, _server.Topic);
         using var other = new SchemaRegistryClient(next.Url, new() { KeyServices = [new LocalKeyService(Secret)] });
@@ -320,9 +320,9 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
             syntax = "proto3"; package shop; import "confluent/meta.proto";
             message Purchase { string customer = 1 [(confluent.field_meta) = { tags: ["PII"] }]; }
             """;
-        await RegisterAsync("users", schema, Rule(), "PROTOBUF");
+        await RegisterAsync("users", schema, CreateRule(), "PROTOBUF");
         var serde = _registry.Protobuf<Purchase>(Latest);
-        AssertHidden(await serde.WriteAsync(new() { Customer = Alice.Mail }));
+        AssertNoPlaintext(await serde.WriteAsync(new() { Customer = Alice.Mail }));
         var purchase = new Purchase { Customer = Alice.Mail, Total = new() { Cents = 5 } };
         Assert.Contains("field 4 of 'shop.Purchase'", (await Assert.ThrowsAsync<FormatException>(() => serde.WriteAsync(purchase))).Message);
     }
@@ -334,7 +334,7 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         var clear = await _registry.Avro<Person>().WriteAsync(Alice);
         var follower = _registry.Avro<Person>(Latest);
         await follower.WriteAsync(Alice);
-        await RegisterAsync("users", PersonSchema, Rule());
+        await RegisterAsync("users", PersonSchema, CreateRule());
 
         using var restarted = Connect(Secret);
         Assert.Equal(42210, (await Assert.ThrowsAsync<RegistryException>(() => restarted.Avro<Person>().WriteAsync(Alice))).ErrorCode);
@@ -345,7 +345,7 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         Assert.Equal(Alice, await restarted.Avro<Person>(Latest).ReadAsync(clear));
 
         _clock.Advance(TimeSpan.FromMinutes(1));
-        AssertHidden(await Wait.UntilAsync(() => follower.WriteAsync(Alice), bytes => !bytes.SequenceEqual(clear)));
+        AssertNoPlaintext(await Wait.UntilAsync(() => follower.WriteAsync(Alice), bytes => !bytes.SequenceEqual(clear)));
     }
 
     [Fact]
@@ -355,7 +355,7 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         await _server.PutAsync("/config", new JsonObject { ["compatibility"] = "NONE" });
         var first = RegistryInTest.Body(RegistryInTest.Record("User", "Mail:string"));
         first["metadata"] = JsonNode.Parse("""{"tags":{"**.Mail":["PII"]}}""");
-        first["ruleSet"] = new JsonObject { ["domainRules"] = new JsonArray(Rule()) };
+        first["ruleSet"] = new JsonObject { ["domainRules"] = new JsonArray(CreateRule()) };
         await _server.PostAsync(path, first);
 
         (await _server.PostAsync(path, RegistryInTest.Body(RegistryInTest.Record("User", "MAIL:string")))).AssertError(42210);
@@ -365,7 +365,7 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     [Fact]
     public async Task Keys_outlive_their_registry_and_are_deleted_in_two_steps()
     {
-        await RegisterAsync("users", PersonSchema, Rule());
+        await RegisterAsync("users", PersonSchema, CreateRule());
         var bytes = await _registry.Avro<Person>(Latest).WriteAsync(Alice);
         await using var next = await RegistryInTest.StartAsync(milena.Broker, _server.Topic);
         using var reader = new SchemaRegistryClient(next.Url, new() { KeyServices = [new LocalKeyService(Secret)] });
@@ -400,13 +400,13 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         .Replace("MAIL", """{"properties":{"Mail":TAGGED}}""", StringComparison.Ordinal)
         .Replace("TAGGED", """{"type":"string","confluent:tags":["PII"]}""", StringComparison.Ordinal);
 
-    private static void AssertHidden(byte[] bytes) =>
+    private static void AssertNoPlaintext(byte[] bytes) =>
         Assert.DoesNotContain("example.org", Encoding.Latin1.GetString(bytes), StringComparison.Ordinal);
 
     private static async Task AssertRejectedAsync(string reason, Func<Task> call) =>
         Assert.Contains(reason, (await Assert.ThrowsAsync<RuleException>(call)).Message, StringComparison.Ordinal);
 
-    private static JsonObject Rule(string type = "ENCRYPT", string onFailure = "ERROR", (string Name, string Value)? parameter = null)
+    private static JsonObject CreateRule(string type = "ENCRYPT", string onFailure = "ERROR", (string Name, string Value)? parameter = null)
     {
         var parameters = new JsonObject { ["encrypt.kek.name"] = "people", ["encrypt.kms.type"] = "local-kms", ["encrypt.kms.key.id"] = "mykey" };
         if (parameter is { } extra)

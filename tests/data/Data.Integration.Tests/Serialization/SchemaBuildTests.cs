@@ -44,7 +44,7 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
         var parcel = inner with { Parcel_ = inner, Price = 12.50m, Sent = DateTimeOffset.UnixEpoch.AddMilliseconds(5) };
         var bytes = await _registry.Avro<Parcel>().WriteAsync(parcel, "parcels");
 
-        var file = ParsedSchema.Parse(SchemaFormat.Avro, Own("Parcel.avsc"), [new("post.generated.Place", Own("common/Place.avsc"), [])]);
+        var file = ParsedSchema.Parse(SchemaFormat.Avro, ReadProjectSchema("Parcel.avsc"), [new("post.generated.Place", ReadProjectSchema("common/Place.avsc"), [])]);
         Assert.Equal(file.TextAs("resolved"), (await _registry.GetVersionAsync("parcels-value")).Schema.CanonicalText);
         Assert.Equal(JsonSerializer.Serialize(parcel), JsonSerializer.Serialize(await _registry.Avro<Parcel>().ReadAsync(bytes, "parcels")));
     }
@@ -68,11 +68,11 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
         var letter = new Letter { Text = "hello", Weight = new Weight { Grams = 20 } };
         var serde = _registry.Protobuf<Letter>();
         Assert.Equal(letter, await serde.ReadAsync(await serde.WriteAsync(letter, "letters"), "letters"));
-        Write("letter.proto", Own("letter.proto"), subject: "letters-value");
-        Write("common/weight.proto", Own("common/weight.proto"));
+        Write("letter.proto", ReadProjectSchema("letter.proto"), subject: "letters-value");
+        Write("common/weight.proto", ReadProjectSchema("common/weight.proto"));
         Assert.Empty(await CheckAsync(_server.Url));
 
-        Write("common/weight.proto", Own("common/weight.proto").Replace("int32", "string", StringComparison.Ordinal));
+        Write("common/weight.proto", ReadProjectSchema("common/weight.proto").Replace("int32", "string", StringComparison.Ordinal));
         Assert.StartsWith("letter.proto(8): error MILENA002: Field 'Letter.weight", (await CheckAsync(_server.Url))[0], StringComparison.Ordinal);
     }
 
@@ -190,7 +190,7 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
 
     private static string Object(string property) => $"{{\"type\": \"object\", \"properties\":\n{{\"a\": {property}}}}}";
 
-    private static string Own(string name) => File.ReadAllText(Checkout.InProject("Data.Integration.Tests", "Serialization", "Schemas", name));
+    private static string ReadProjectSchema(string name) => File.ReadAllText(Checkout.InProject("Data.Integration.Tests", "Serialization", "Schemas", name));
 
     private void Write(string name, string text, string level = "BACKWARD", string subject = "")
     {

@@ -13,7 +13,7 @@ public sealed class UnionBranchTests
     [InlineData("""["int","long"]""", long.MaxValue)]
     [InlineData("""["null","double","int"]""", 16_777_217)]
     public void A_whole_number_goes_where_it_stays_as_it_is(string union, long value) =>
-        Assert.Equal(new Measure(value), Through(new Measure(value), Record("Value", union)));
+        Assert.Equal(new Measure(value), RoundTrip(new Measure(value), Record("Value", union)));
 
     [Fact]
     public void A_record_goes_to_the_branch_with_its_name()
@@ -23,14 +23,14 @@ public sealed class UnionBranchTests
             {"type":"record","name":"pets.Dog","fields":[{"name":"Name","type":"string"},{"name":"Breed","type":["null","string"],"default":null}]}]
             """;
         var owner = new Owner(new Dog("Rex", "Collie"));
-        Assert.Equal(owner, Through(owner, Record("Pet", pets)));
+        Assert.Equal(owner, RoundTrip(owner, Record("Pet", pets)));
     }
 
     [Fact]
     public void A_text_is_a_string_rather_than_a_symbol()
     {
         var address = new Street("Main Road");
-        Assert.Equal(address, Through(address, Record("Name", """["null",{"type":"enum","name":"Known","symbols":["A","B"]},"string"]""")));
+        Assert.Equal(address, RoundTrip(address, Record("Name", """["null",{"type":"enum","name":"Known","symbols":["A","B"]},"string"]""")));
     }
 
     public sealed record Measure(long Value);
@@ -44,7 +44,7 @@ public sealed class UnionBranchTests
 
     private static string Record(string field, string type) => $$"""{"type":"record","name":"R","fields":[{"name":"{{field}}","type":{{type}}}]}""";
 
-    private static T Through<T>(T value, string schema)
+    private static T RoundTrip<T>(T value, string schema)
     {
         var type = ParsedSchema.Parse(SchemaFormat.Avro, schema);
         var data = new ArrayBufferWriter<byte>();

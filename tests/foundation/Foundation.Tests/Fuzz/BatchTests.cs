@@ -14,7 +14,7 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
     private const int AllocatedPerByte = 64;
 
     [Fact]
-    public void A_whole_batch_is_found_valid_and_stays_so() => Try("valid batch", random =>
+    public void A_whole_batch_is_found_valid_and_stays_so() => RunCases("valid batch", random =>
     {
         var batch = RandomBatch(random);
         Assert.Equal(ErrorCode.None, ProducedRecords.FindBatch(batch, out var length, out _));
@@ -25,9 +25,9 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
     });
 
     [Fact]
-    public void A_damaged_batch_never_throws_nor_allocates_without_bound() => Try("damaged batch", random =>
+    public void A_damaged_batch_never_throws_nor_allocates_without_bound() => RunCases("damaged batch", random =>
     {
-        var damaged = Damaged(RandomBatch(random), random);
+        var damaged = DamageBatch(RandomBatch(random), random);
         var batch = damaged;
         var rules = RandomRules(random);
         var isPlain = RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None || header.Codec == CompressionCodec.None;
@@ -40,7 +40,7 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
         Assert.True(allocated <= bound, $"{allocated} bytes allocated for {batch.Length}: {Convert.ToHexString(batch)}");
         if (result.IsValid)
         {
-            AssertHolds(replacement is null ? batch : replacement.Span.ToArray(), result.RecordCount);
+            AssertReadable(replacement is null ? batch : replacement.Span.ToArray(), result.RecordCount);
         }
         else
         {
@@ -49,7 +49,7 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
     });
 
     [Fact]
-    public void A_records_field_is_split_or_refused() => Try("records field", random =>
+    public void A_records_field_is_split_or_refused() => RunCases("records field", random =>
     {
         byte[] records = [.. RandomBatch(random), .. random.Next(2) == 0 ? RandomBatch(random) : []];
         records = Damage.Apply(records, [], random);
@@ -60,7 +60,7 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
     });
 
     [Fact]
-    public void Random_bytes_are_walked_as_records_without_an_exception_or_allocation() => Try("random records", random =>
+    public void Random_bytes_are_walked_as_records_without_an_exception_or_allocation() => RunCases("random records", random =>
     {
         var bytes = new byte[random.Next(200)];
         random.NextBytes(bytes);
@@ -71,14 +71,14 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
         }
 
         var position = 0;
-        var allocated = Allocation.Of(() => position = Walk(bytes));
+        var allocated = Allocation.Of(() => position = ReadAllRecords(bytes));
         Assert.InRange(position, 0, bytes.Length);
         Assert.Equal(0, allocated);
         byte[] batch = [.. new byte[RecordBatchHeader.Size], .. bytes];
         EndTransactionMarker.TryRead(batch, out _);
     });
 
-    private static int Walk(ReadOnlySpan<byte> bytes)
+    private static int ReadAllRecords(ReadOnlySpan<byte> bytes)
     {
         var reader = new RecordReader(bytes);
         while (reader.TryRead(out var record))
@@ -100,7 +100,7 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
     }
 
     /// <summary>What was found valid is a batch that readers behind the log can read: its CRC, its header and every record.</summary>
-    private static void AssertHolds(byte[] batch, int records)
+    private static void AssertReadable(byte[] batch, int records)
     {
         Assert.Equal(ErrorCode.None, RecordBatchHeader.TryRead(batch, out var header));
         Assert.Equal(RecordBatchHeader.ComputeCrc(batch), header.Crc);
@@ -109,7 +109,7 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
             header.Codec, batch.AsSpan(RecordBatchHeader.Size), Compression.DecompressedBound(batch.Length), out var plain, out var reason), reason);
         using (plain)
         {
-            Assert.Equal(plain!.Length, Walk(plain.Span));
+            Assert.Equal(plain!.Length, ReadAllRecords(plain.Span));
         }
     }
 
@@ -160,7 +160,7 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
         ];
 
     /// <summary>Usually repairs the CRC, so that the damage reaches the later checks.</summary>
-    private static byte[] Damaged(byte[] batch, Random random)
+    private static byte[] DamageBatch(byte[] batch, Random random)
     {
         var damaged = random.Next(3) == 0 ? Damage.Apply(batch, [], random) : DamagedBehindCrc(batch, random);
         if (damaged.Length >= RecordBatchHeader.Size && random.Next(10) > 0)
@@ -201,7 +201,7 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
         };
     }
 
-    private void Try(string subject, Action<Random> attempt)
+    private void RunCases(string subject, Action<Random> attempt)
     {
         output.WriteLine($"FUZZ_SEED={Fuzzing.Seed} FUZZ_COUNT={Fuzzing.Count}");
         Fuzzing.Try(subject, CasesPerRun * Fuzzing.Count, attempt);

@@ -17,7 +17,7 @@ internal static class Damage
 
     public static byte[] Apply(byte[] bytes, IReadOnlyList<LengthMark> lengths, Random random) => random.Next(8) switch
     {
-        0 => Random(random, random.Next(64)),
+        0 => GenerateBytes(random, random.Next(64)),
         1 => FlipBits(bytes, random),
         2 => bytes[..random.Next(bytes.Length + 1)],
         3 or 4 when lengths.Count > 0 => SetLength(bytes, lengths[random.Next(lengths.Count)], random),
@@ -26,7 +26,7 @@ internal static class Damage
         _ => FlipBits(FlipBits(bytes, random), random),
     };
 
-    private static byte[] Random(Random random, int length)
+    private static byte[] GenerateBytes(Random random, int length)
     {
         var bytes = new byte[length];
         random.NextBytes(bytes);
@@ -57,7 +57,7 @@ internal static class Damage
     private static byte[] Splice(byte[] bytes, Random random)
     {
         var at = random.Next(bytes.Length + 1);
-        return [.. bytes[..at], .. Random(random, random.Next(8)), .. bytes[Math.Min(bytes.Length, at + random.Next(8))..]];
+        return [.. bytes[..at], .. GenerateBytes(random, random.Next(8)), .. bytes[Math.Min(bytes.Length, at + random.Next(8))..]];
     }
 
     private static byte[] Encode(long length, LengthForm form)
@@ -68,11 +68,11 @@ internal static class Damage
         {
             LengthForm.Int16 => bytes[^2..],
             LengthForm.Int32 => bytes[^4..],
-            _ => Varint((uint)(length + 1)),
+            _ => EncodeVarint((uint)(length + 1)),
         };
     }
 
-    private static byte[] Varint(uint value)
+    private static byte[] EncodeVarint(uint value)
     {
         var bytes = new List<byte>();
         for (; value >= 0x80; value >>= 7)

@@ -14,9 +14,9 @@ internal static class Fuzzing
     private const int UsualCount = 200;
     private const int NightlyFactor = 100;
 
-    public static int Seed { get; } = Number("FUZZ_SEED") ?? (TestProfile.IsNightly ? Random.Shared.Next() : UsualSeed);
+    public static int Seed { get; } = ReadIntVariable("FUZZ_SEED") ?? (TestProfile.IsNightly ? Random.Shared.Next() : UsualSeed);
 
-    public static int Count { get; } = Number("FUZZ_COUNT") ?? (TestProfile.IsNightly ? NightlyFactor * UsualCount : UsualCount);
+    public static int Count { get; } = ReadIntVariable("FUZZ_COUNT") ?? (TestProfile.IsNightly ? NightlyFactor * UsualCount : UsualCount);
 
     /// <summary>Gives each case its own seed, so that it can be repeated without the cases before it.</summary>
     public static void Try(string subject, int cases, Action<Random> attempt)
@@ -38,6 +38,6 @@ internal static class Fuzzing
     private static int SeedOf(string subject, int number) =>
         subject.Aggregate(unchecked((int)2166136261) ^ Seed ^ (number * 7919), (hash, letter) => unchecked((hash ^ letter) * 16777619));
 
-    private static int? Number(string variable) =>
+    private static int? ReadIntVariable(string variable) =>
         Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
 }

@@ -46,8 +46,8 @@ public sealed class LoginTests(Xunit.Abstractions.ITestOutputHelper output)
             var mechanism = Mechanisms[random.Next(Mechanisms.Length)];
             byte[][] messages = [RandomMessage(random), RandomMessage(random), RandomMessage(random)];
             ExchangeStep[] responses = [];
-            var allocated = Allocation.Of(() => responses = Respond(mechanism, messages), messages.Sum(BoundOf));
-            if (allocated > messages.Sum(BoundOf))
+            var allocated = Allocation.Of(() => responses = Respond(mechanism, messages), messages.Sum(GetAllocationLimit));
+            if (allocated > messages.Sum(GetAllocationLimit))
             {
                 Assert.Fail($"{allocated} bytes allocated for {string.Join(' ', messages.Select(Convert.ToHexString))}");
             }
@@ -94,7 +94,7 @@ public sealed class LoginTests(Xunit.Abstractions.ITestOutputHelper output)
         return [.. messages.Select(message => exchange.NextAsync(message, CancellationToken.None).AsTask().GetAwaiter().GetResult())];
     }
 
-    private static long BoundOf(byte[] message) => AllocatedAtLeast + ((long)AllocatedPerByte * message.Length);
+    private static long GetAllocationLimit(byte[] message) => AllocatedAtLeast + ((long)AllocatedPerByte * message.Length);
 
     private static byte[] RandomMessage(Random random)
     {

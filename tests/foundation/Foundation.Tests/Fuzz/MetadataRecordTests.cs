@@ -11,7 +11,7 @@ public sealed class MetadataRecordTests(Xunit.Abstractions.ITestOutputHelper out
     private static readonly Codec[] Records = [.. Codec.All.Values.Where(codec => codec.Spec.Kind == "record")];
 
     [Fact]
-    public void A_framed_record_that_is_read_is_written_so_that_it_reads_again() => Try("framed record", random =>
+    public void A_framed_record_that_is_read_is_written_so_that_it_reads_again() => RunCases("framed record", random =>
     {
         var (frame, _) = Frame(random);
         if (MetadataRecords.TryDecode(frame, out var record))
@@ -22,7 +22,7 @@ public sealed class MetadataRecordTests(Xunit.Abstractions.ITestOutputHelper out
     });
 
     [Fact]
-    public void A_damaged_record_never_throws() => Try("damaged record", random =>
+    public void A_damaged_record_never_throws() => RunCases("damaged record", random =>
     {
         var (frame, lengths) = Frame(random);
         MetadataRecords.TryDecode(Damage.Apply(frame, lengths, random), out _);
@@ -58,7 +58,7 @@ public sealed class MetadataRecordTests(Xunit.Abstractions.ITestOutputHelper out
         return [.. buffer.Written.Span, .. record];
     }
 
-    private void Try(string subject, Action<Random> attempt)
+    private void RunCases(string subject, Action<Random> attempt)
     {
         output.WriteLine($"FUZZ_SEED={Fuzzing.Seed} FUZZ_COUNT={Fuzzing.Count}");
         Fuzzing.Try(subject, CasesPerRun * Fuzzing.Count, attempt);

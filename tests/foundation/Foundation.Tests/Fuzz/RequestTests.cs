@@ -11,7 +11,7 @@ public sealed class RequestTests(Xunit.Abstractions.ITestOutputHelper output)
     private const int CasesPerRun = 200;
 
     [Fact]
-    public void A_valid_request_is_split_into_its_header_and_body() => Try("valid request", (random, api, version) =>
+    public void A_valid_request_is_split_into_its_header_and_body() => RunCases("valid request", (random, api, version) =>
     {
         var header = HeaderOf(api, version, random);
         var body = Sample.Of(Codec.All[api.Name + "Request"].Spec, version, random);
@@ -22,7 +22,7 @@ public sealed class RequestTests(Xunit.Abstractions.ITestOutputHelper output)
     });
 
     [Fact]
-    public void A_damaged_request_never_throws() => Try("damaged request", (random, api, version) =>
+    public void A_damaged_request_never_throws() => RunCases("damaged request", (random, api, version) =>
     {
         var header = HeaderOf(api, version, random);
         var body = Sample.Of(Codec.All[api.Name + "Request"].Spec, version, random);
@@ -34,7 +34,7 @@ public sealed class RequestTests(Xunit.Abstractions.ITestOutputHelper output)
     });
 
     [Fact]
-    public void An_api_or_version_that_nobody_knows_is_refused() => Try("unknown api", (random, api, version) =>
+    public void An_api_or_version_that_nobody_knows_is_refused() => RunCases("unknown api", (random, api, version) =>
     {
         var frame = new byte[random.Next(40)];
         random.NextBytes(frame);
@@ -46,7 +46,7 @@ public sealed class RequestTests(Xunit.Abstractions.ITestOutputHelper output)
         Assert.False(RequestDecoder.TryRead(frame, api.Key, (short)(-1 - version), out _, out _), $"{api.Name} v{-1 - version} was read");
     });
 
-    private void Try(string subject, Action<Random, ApiInfo, short> attempt)
+    private void RunCases(string subject, Action<Random, ApiInfo, short> attempt)
     {
         output.WriteLine($"FUZZ_SEED={Fuzzing.Seed} FUZZ_COUNT={Fuzzing.Count}");
         Fuzzing.Try(subject, CasesPerRun * Fuzzing.Count, random =>

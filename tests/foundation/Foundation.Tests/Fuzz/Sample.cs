@@ -36,7 +36,7 @@ internal sealed class Sample
         _version = version;
         _dense = dense;
         _denseStringBytes = random.Next(2);
-        _flexible = Has(message.Flexible);
+        _flexible = IsVersionIn(message.Flexible);
         _structs = message.Structs.ToDictionary(Specs.StructName);
         WriteFields(message.Fields, mustDiffer: false);
     }
@@ -59,12 +59,12 @@ internal sealed class Sample
         return arrays.Count == 0 ? null : new Sample(message, version, random, arrays[random.Next(arrays.Count)]);
     }
 
-    private bool Has(Versions versions) => versions.Overlaps(new Versions(_version, _version));
+    private bool IsVersionIn(Versions versions) => versions.Overlaps(new Versions(_version, _version));
 
     /// <param name="mustDiffer">Every value is other than its default, so that a tagged field that holds them is written again.</param>
     private void WriteFields(List<FieldSpec> fields, bool mustDiffer)
     {
-        foreach (var field in fields.Where(field => Has(field.Versions) && !Has(field.Tagged)))
+        foreach (var field in fields.Where(field => IsVersionIn(field.Versions) && !IsVersionIn(field.Tagged)))
         {
             WriteField(field, mustDiffer);
         }
@@ -72,7 +72,7 @@ internal sealed class Sample
         if (_flexible)
         {
             WriteTagged(
-                [.. fields.Where(field => _dense is null && Has(field.Tagged) && (mustDiffer || _random.Next(2) == 0)).OrderBy(field => field.Tag)],
+                [.. fields.Where(field => _dense is null && IsVersionIn(field.Tagged) && (mustDiffer || _random.Next(2) == 0)).OrderBy(field => field.Tag)],
                 fields);
         }
     }
@@ -114,7 +114,7 @@ internal sealed class Sample
     private void WriteField(FieldSpec field, bool mustDiffer)
     {
         var compact = _flexible && !field.NeverCompact;
-        var canBeNull = Has(field.Nullable) && !(mustDiffer && field.Default == "null");
+        var canBeNull = IsVersionIn(field.Nullable) && !(mustDiffer && field.Default == "null");
         if (canBeNull && _dense is null && _random.Next(4) == 0)
         {
             WriteNull(field, compact);
@@ -130,7 +130,7 @@ internal sealed class Sample
         }
         else
         {
-            if (!field.IsPrimitive && Has(field.Nullable))
+            if (!field.IsPrimitive && IsVersionIn(field.Nullable))
             {
                 _bytes.Add(1);
             }
@@ -151,11 +151,11 @@ internal sealed class Sample
             return DenseElements;
         }
 
-        return Holds(field, _dense) ? 1 : 0;
+        return ContainsField(field, _dense) ? 1 : 0;
     }
 
-    private bool Holds(FieldSpec field, FieldSpec wanted) =>
-        !field.IsPrimitive && _structs[field.Type].Fields.Any(below => below == wanted || Holds(below, wanted));
+    private bool ContainsField(FieldSpec field, FieldSpec wanted) =>
+        !field.IsPrimitive && _structs[field.Type].Fields.Any(below => below == wanted || ContainsField(below, wanted));
 
     private void WriteNull(FieldSpec field, bool compact)
     {

@@ -113,7 +113,7 @@ public sealed class BatchValidationTests
     [Theory]
     [MemberData(nameof(Codecs))]
     public void A_large_batch_is_taken_however_well_it_packs(CompressionCodec codec) =>
-        Assert.True(BatchValidator.Validate(Repetitive(codec, mebibytes: 48), Rules()).IsValid);
+        Assert.True(BatchValidator.Validate(CreateRepetitiveBatch(codec, mebibytes: 48), Rules()).IsValid);
 
     // A client splits a batch that is too large, and sends a corrupt one again as it is.
     [Theory]
@@ -124,7 +124,7 @@ public sealed class BatchValidationTests
     public void A_batch_that_unpacks_beyond_the_bound_is_too_large_and_not_corrupt(CompressionCodec codec) =>
         Assert.Equal(
             ErrorCode.MessageTooLarge,
-            BatchValidator.Validate(Repetitive(codec, mebibytes: 2), Rules() with { MaxDecompressedBytes = 2 << 20 }).Error);
+            BatchValidator.Validate(CreateRepetitiveBatch(codec, mebibytes: 2), Rules() with { MaxDecompressedBytes = 2 << 20 }).Error);
 
     [Theory]
     [InlineData(RecordBatchHeader.RecordCountAt, 3)]
@@ -135,13 +135,13 @@ public sealed class BatchValidationTests
     [InlineData(RecordBatchHeader.LastOffsetDeltaAt, int.MaxValue)]
     [InlineData(RecordBatchHeader.LastOffsetDeltaAt, int.MinValue)]
     public void Counts_that_disagree_are_invalid_records(int at, int value) =>
-        Assert.Equal(ErrorCode.InvalidRecord, Changed(batch => BinaryPrimitives.WriteInt32BigEndian(batch.AsSpan(at), value)));
+        Assert.Equal(ErrorCode.InvalidRecord, ValidateAfterChange(batch => BinaryPrimitives.WriteInt32BigEndian(batch.AsSpan(at), value)));
 
     [Theory]
     [InlineData(5)]
     [InlineData(3)]
     public void A_count_and_offset_range_that_only_agree_with_each_other_are_invalid(int count) =>
-        Assert.Equal(ErrorCode.InvalidRecord, Changed(batch =>
+        Assert.Equal(ErrorCode.InvalidRecord, ValidateAfterChange(batch =>
         {
             BinaryPrimitives.WriteInt32BigEndian(batch.AsSpan(RecordBatchHeader.RecordCountAt), count);
             BinaryPrimitives.WriteInt32BigEndian(batch.AsSpan(RecordBatchHeader.LastOffsetDeltaAt), count - 1);
@@ -150,15 +150,15 @@ public sealed class BatchValidationTests
     [Fact]
     public void Clients_may_not_send_control_batches_nor_base_offsets_nor_half_a_producer()
     {
-        Assert.Equal(ErrorCode.InvalidRecord, Changed(batch => batch[RecordBatchHeader.AttributesAt + 1] |= 0x20));
-        Assert.Equal(ErrorCode.InvalidRecord, Changed(batch => RecordBatchHeader.SetBaseOffset(batch, 1)));
-        Assert.Equal(ErrorCode.InvalidRecord, Changed(batch => batch.AsSpan(RecordBatchHeader.ProducerIdAt, 8).Clear()));
-        Assert.Equal(ErrorCode.InvalidRecord, Changed(batch => batch[RecordBatchHeader.AttributesAt + 1] |= 0x07));
+        Assert.Equal(ErrorCode.InvalidRecord, ValidateAfterChange(batch => batch[RecordBatchHeader.AttributesAt + 1] |= 0x20));
+        Assert.Equal(ErrorCode.InvalidRecord, ValidateAfterChange(batch => RecordBatchHeader.SetBaseOffset(batch, 1)));
+        Assert.Equal(ErrorCode.InvalidRecord, ValidateAfterChange(batch => batch.AsSpan(RecordBatchHeader.ProducerIdAt, 8).Clear()));
+        Assert.Equal(ErrorCode.InvalidRecord, ValidateAfterChange(batch => batch[RecordBatchHeader.AttributesAt + 1] |= 0x07));
     }
 
     [Fact]
     public void An_undecodable_payload_is_corrupt() =>
-        Assert.Equal(ErrorCode.CorruptMessage, Changed(batch => batch[RecordBatchHeader.AttributesAt + 1] |= (byte)CompressionCodec.Gzip));
+        Assert.Equal(ErrorCode.CorruptMessage, ValidateAfterChange(batch => batch[RecordBatchHeader.AttributesAt + 1] |= (byte)CompressionCodec.Gzip));
 
     [Fact]
     public void A_gap_in_the_offset_deltas_is_invalid()
@@ -235,7 +235,7 @@ public sealed class BatchValidationTests
 
     private static BatchRules Rules() => new() { NowMs = Now };
 
-    private static ErrorCode Changed(Action<byte[]> change)
+    private static ErrorCode ValidateAfterChange(Action<byte[]> change)
     {
         var batch = Batch(CompressionCodec.None);
         change(batch);
@@ -243,7 +243,7 @@ public sealed class BatchValidationTests
         return BatchValidator.Validate(batch, Rules()).Error;
     }
 
-    private static byte[] Repetitive(CompressionCodec codec, int mebibytes)
+    private static byte[] CreateRepetitiveBatch(CompressionCodec codec, int mebibytes)
     {
         using var builder = new RecordBatchBuilder { Codec = codec };
         var value = new byte[1 << 20];

@@ -40,7 +40,7 @@ public sealed class GoldenBatchTests
     public void Records_read_back(string name)
     {
         var golden = GoldenBatch.Named(name);
-        AssertHolds(golden, golden.Bytes);
+        AssertSameRecords(golden, golden.Bytes);
     }
 
     [Theory]
@@ -62,14 +62,14 @@ public sealed class GoldenBatchTests
             IsTransactional = header.IsTransactional,
             IsControl = header.IsControl,
         };
-        foreach (var (record, view) in golden.Records.Zip(OwnTimestamps(golden.Bytes)))
+        foreach (var (record, view) in golden.Records.Zip(ReadStoredTimestamps(golden.Bytes)))
         {
             builder.Add(view, record.Key, record.Value, record.ReadHeaders());
         }
         var built = builder.Build();
         // Compressors of different makers choose different bytes for the same records.
         if (header.Codec == CompressionCodec.None) Assert.Equal(golden.Hex, Convert.ToHexStringLower(built));
-        AssertHolds(golden, built);
+        AssertSameRecords(golden, built);
     }
 
     [Theory]
@@ -92,7 +92,7 @@ public sealed class GoldenBatchTests
     }
 
     // With LogAppendTime the stored deltas are still the senders' own; what readers see is the batch's maximum timestamp.
-    private static List<long> OwnTimestamps(byte[] batch)
+    private static List<long> ReadStoredTimestamps(byte[] batch)
     {
         RecordBatchHeader.TryRead(batch, out var header);
         Assert.True(Compression.TryDecompress(header.Codec, batch.AsSpan(RecordBatchHeader.Size), 1 << 20, out var plain, out _));
@@ -103,7 +103,7 @@ public sealed class GoldenBatchTests
         return timestamps;
     }
 
-    private static void AssertHolds(GoldenBatch golden, byte[] batch)
+    private static void AssertSameRecords(GoldenBatch golden, byte[] batch)
     {
         RecordBatchHeader.TryRead(batch, out var header);
         Assert.True(

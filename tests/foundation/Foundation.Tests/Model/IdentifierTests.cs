@@ -90,7 +90,7 @@ public sealed class IdentifierTests
         random.NextBytes(bytes);
         foreach (var length in Enumerable.Range(0, 64).Concat([1023, 1024, 3071, 3072, 3073, 6144, 6151, 9999, 10_000]))
         {
-            var expected = Bitwise(bytes.AsSpan(0, length));
+            var expected = ComputeCrcBitwise(bytes.AsSpan(0, length));
             Assert.Equal(expected, Crc32C.Compute(bytes.AsSpan(0, length)));
             var cut = random.Next(length + 1);
             Assert.Equal(expected, Crc32C.Append(Crc32C.Compute(bytes.AsSpan(0, cut)), bytes.AsSpan(cut, length - cut)));
@@ -143,7 +143,7 @@ public sealed class IdentifierTests
         Assert.Equal(7, RecordBatchHeader.AddSequence(3, 4));
     }
 
-    private static uint Bitwise(ReadOnlySpan<byte> bytes)
+    private static uint ComputeCrcBitwise(ReadOnlySpan<byte> bytes)
     {
         var crc = uint.MaxValue;
         foreach (var value in bytes)

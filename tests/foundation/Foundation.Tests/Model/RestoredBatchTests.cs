@@ -9,9 +9,9 @@ public sealed class RestoredBatchTests
     [Fact]
     public void Only_a_batch_that_keeps_its_offsets_may_have_gaps()
     {
-        var validation = BatchValidator.Validate(WithGaps(), Restoring);
+        var validation = BatchValidator.Validate(CreateBatchWithGaps(), Restoring);
         Assert.Equal((ErrorCode.None, 2, 5), (validation.Error, validation.RecordCount, validation.OffsetDeltaOfMaxTimestamp));
-        Assert.Equal(ErrorCode.InvalidRecord, BatchValidator.Validate(WithGaps(), Restoring with { KeepsOffsets = false }).Error);
+        Assert.Equal(ErrorCode.InvalidRecord, BatchValidator.Validate(CreateBatchWithGaps(), Restoring with { KeepsOffsets = false }).Error);
     }
 
     [Theory]
@@ -24,7 +24,7 @@ public sealed class RestoredBatchTests
     [InlineData(5, 2, RecordBatchHeader.ControlBit)]
     public void A_header_that_does_not_fit_the_records_or_belongs_to_a_transaction_is_rejected(int lastOffsetDelta, int records, int attributes)
     {
-        var batch = WithGaps();
+        var batch = CreateBatchWithGaps();
         Assert.Equal(ErrorCode.None, RecordBatchHeader.TryRead(batch, out var header));
         (header with { LastOffsetDelta = lastOffsetDelta, RecordCount = records, Attributes = (short)attributes }).Write(batch);
         RecordBatchHeader.SetCrc(batch);
@@ -32,7 +32,7 @@ public sealed class RestoredBatchTests
     }
 
     /// <summary>Records at the offsets 2 and 5.</summary>
-    private static byte[] WithGaps()
+    private static byte[] CreateBatchWithGaps()
     {
         using var builder = new RecordBatchBuilder();
         return builder.Skip(2).Add(1, [1], [1]).Skip(2).Add(2, [2], [2]).Build();

@@ -43,7 +43,7 @@ public sealed class JavaComparisonTests
         {
             // The first atom is never optional: after an empty match, Java goes on in the middle of a surrogate pair.
             var pattern = Pick(places) + Pick(atoms) + Pick("", "+", "{2}") + Pick("", Pick(atoms) + Pick("", "*", "?", "+?")) + Pick(places);
-            var regex = Try(() => new RegularExpression(pattern, dialect, timeout: Wait.Timeout));
+            var regex = CreateOrNull(() => new RegularExpression(pattern, dialect, timeout: Wait.Timeout));
             for (var j = 0; j < 20; j++)
             {
                 var text = string.Concat(random.GetItems(Letters, random.Next(6)));
@@ -51,7 +51,7 @@ public sealed class JavaComparisonTests
             }
         }
 
-        await ValidateAsync(dialect.ToString(), cases);
+        await AssertSameAsJavaAsync(dialect.ToString(), cases);
 
         string Pick(params string[] all) => all[random.Next(all.Length)];
 
@@ -86,12 +86,12 @@ public sealed class JavaComparisonTests
             .. letters.SelectMany(letter => Enumerable.Range(1, 6).Select(count => new string(letter, count))).Except(["cc", "OO", "OOO"]),
             "''", "''''", "'''y'", "'o''clock' H", "'open", "y[-M[-d]]", "y]", "y#", "G", "yyyyMMdd'T'HHmmss",
         ];
-        await ValidateAsync(dialect.ToString(), [.. patterns.SelectMany(pattern => times.Select(time =>
-            (pattern, time, Try(() => new DatePattern(pattern, dialect))?.Format(DateTimeOffset.Parse(time,
+        await AssertSameAsJavaAsync(dialect.ToString(), [.. patterns.SelectMany(pattern => times.Select(time =>
+            (pattern, time, CreateOrNull(() => new DatePattern(pattern, dialect))?.Format(DateTimeOffset.Parse(time,
                 CultureInfo.InvariantCulture)) ?? "invalid")))]);
     }
 
-    private static T? Try<T>(Func<T> create)
+    private static T? CreateOrNull<T>(Func<T> create)
         where T : class
     {
         try
@@ -104,7 +104,7 @@ public sealed class JavaComparisonTests
         }
     }
 
-    private static async Task ValidateAsync(string dialect, List<(string Pattern, string Text, string Result)> cases)
+    private static async Task AssertSameAsJavaAsync(string dialect, List<(string Pattern, string Text, string Result)> cases)
     {
         var libraries = Environment.GetEnvironmentVariable("KAFKA_LIBS");
         Skip.If(string.IsNullOrEmpty(libraries), "KAFKA_LIBS names no folder of Kafka's jars");

@@ -82,7 +82,7 @@ public sealed class DefinitionTests
             Text(field, "nullableVersions"),
             tagNumber,
             tagged,
-            Default(type, defaultText),
+            NormalizeDefault(type, defaultText),
             field.TryGetProperty("ignorable", out var ignorable) && ignorable.GetBoolean(),
             Text(field, "flexibleVersions", otherwise: "") == "none");
         return [$"{path}{name} {facts}", .. Fields(field).SelectMany(below => Describe(below, $"{path}{name}."))];
@@ -94,13 +94,13 @@ public sealed class DefinitionTests
         var elementType = field.Type == "error" ? "int16" : field.Type;
         var type = field.IsArray ? "[]" + elementType : elementType;
         var facts = new Facts(
-            type, $"{field.Versions}", $"{field.Nullable}", field.Tag, $"{field.Tagged}", Default(type, field.Default), field.Ignorable,
+            type, $"{field.Versions}", $"{field.Nullable}", field.Tag, $"{field.Tagged}", NormalizeDefault(type, field.Default), field.Ignorable,
             field.NeverCompact);
         return [$"{path}{field.Name} {facts}", .. field.Fields.SelectMany(below => Describe(below, $"{path}{field.Name}."))];
     }
 
     /// <summary>A default in one form, since nothing, 0 and 0x0 are the same number.</summary>
-    private static string Default(string type, string? text) => type switch
+    private static string NormalizeDefault(string type, string? text) => type switch
     {
         _ when text == "null" => "null",
         "bool" => (text ?? "false").ToLowerInvariant(),

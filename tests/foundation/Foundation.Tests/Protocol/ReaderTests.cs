@@ -15,7 +15,7 @@ public sealed class ReaderTests
     public void An_array_has_a_million_elements_at_most(int elements, bool isRead)
     {
         // DeleteGroups version 2: a compact array of compact strings, the empty one of which takes a byte.
-        var body = Written((ref ProtocolWriter writer) => writer.WriteUnsignedVarint((uint)elements + 1), trailing: elements + 1, filler: 1);
+        var body = WriteBody((ref ProtocolWriter writer) => writer.WriteUnsignedVarint((uint)elements + 1), trailing: elements + 1, filler: 1);
         body[^1] = 0;
         var allocated = Allocation.Of(() => Assert.Equal(isRead, DeleteGroupsRequest.TryRead(body, 2, out _)));
         Assert.True(isRead || allocated < SmallAllocation, $"{allocated} bytes were allocated for a refused array");
@@ -26,7 +26,7 @@ public sealed class ReaderTests
     [InlineData(ProtocolReader.MaxTags + 1, false)]
     public void A_struct_has_ten_thousand_tagged_fields_at_most(int tags, bool isRead)
     {
-        var body = Written((ref ProtocolWriter writer) =>
+        var body = WriteBody((ref ProtocolWriter writer) =>
         {
             writer.WriteUnsignedVarint(1);
             writer.WriteUnsignedVarint((uint)tags);
@@ -45,7 +45,7 @@ public sealed class ReaderTests
     [InlineData(ProtocolWriter.MaxStringBytes + 1, false)]
     public void A_compact_string_is_no_longer_than_one_with_a_length_of_two_bytes(int bytes, bool isRead)
     {
-        var body = Written((ref ProtocolWriter writer) =>
+        var body = WriteBody((ref ProtocolWriter writer) =>
         {
             writer.WriteUnsignedVarint(2);
             writer.WriteUnsignedVarint((uint)bytes + 1);
@@ -90,7 +90,7 @@ public sealed class ReaderTests
         byte[] body = [0, 0, 0, 1, (byte)(length >> 8), (byte)length, .. bytes];
         Assert.Equal(accepted, DeleteGroupsRequest.TryRead(body, 1, out var read));
         Assert.Equal(
-            accepted, read is not null && Written((ref ProtocolWriter writer) => read!.Write(ref writer, 1)).Length == body.Length + (2 * length));
+            accepted, read is not null && WriteBody((ref ProtocolWriter writer) => read!.Write(ref writer, 1)).Length == body.Length + (2 * length));
     }
 
     [Theory]
@@ -108,7 +108,7 @@ public sealed class ReaderTests
 
     private delegate void Write(ref ProtocolWriter writer);
 
-    private static byte[] Written(Write write, int trailing = 0, byte filler = 0)
+    private static byte[] WriteBody(Write write, int trailing = 0, byte filler = 0)
     {
         using var buffer = new MessageBuffer();
         var writer = new ProtocolWriter(buffer);

@@ -41,7 +41,7 @@ public class AclTests
     [Fact]
     public void A_rule_for_an_address_counts_for_no_other()
     {
-        var authorizer = Authorizer([Rule("allow User:alice Read Literal *") with { Host = "10.0.0.2" }]);
+        var authorizer = Authorizer([ParseRule("allow User:alice Read Literal *") with { Host = "10.0.0.2" }]);
         Assert.Equal(
             (false, true),
             (authorizer.IsAllowed(Alice, Host, Operation.Read, Orders), authorizer.IsAllowed(Alice, "10.0.0.2", Operation.Read, Orders)));
@@ -50,7 +50,7 @@ public class AclTests
     [Fact]
     public void Super_users_may_do_what_is_denied_to_all()
     {
-        var authorizer = Authorizer([Rule("deny User:* All Literal *")], superUsers: ["User:alice"]);
+        var authorizer = Authorizer([ParseRule("deny User:* All Literal *")], superUsers: ["User:alice"]);
         Assert.Equal(
             (true, false),
             (authorizer.IsAllowed(Alice, Host, Operation.Read, Orders), authorizer.IsAllowed(Principal.User("bob"), Host, Operation.Read, Orders)));
@@ -60,7 +60,7 @@ public class AclTests
     [Fact]
     public void A_resource_without_rules_is_open_where_the_settings_say_so_and_one_with_a_rule_is_not()
     {
-        var authorizer = Authorizer([Rule("allow User:bob Read Prefixed orders")], allowWithoutRule: true);
+        var authorizer = Authorizer([ParseRule("allow User:bob Read Prefixed orders")], allowWithoutRule: true);
         Assert.Equal(
             (false, true, true),
             (authorizer.IsAllowed(Alice, Host, Operation.Read, Orders), authorizer.IsAllowed(Alice, Host, Operation.Read, Resource.Topic("payments")),
@@ -98,7 +98,7 @@ public class AclTests
                 var operation = (Operation)random.Next(3, 13);
                 var resource = new Resource((ResourceType)random.Next(2, 4), RandomName(random));
                 Assert.Equal(
-                    Judge(rules, principal, host, operation, resource, withoutRule), authorizer.IsAllowed(principal, host, operation, resource));
+                    IsAllowedByModel(rules, principal, host, operation, resource, withoutRule), authorizer.IsAllowed(principal, host, operation, resource));
             }
         }
     }
@@ -109,7 +109,7 @@ public class AclTests
         IReadOnlyDictionary<Guid, AccessRule> rules = new Dictionary<Guid, AccessRule>();
         var authorizer = new RuleAuthorizer(() => rules, [], allowWithoutRule: false);
         Assert.False(authorizer.IsAllowed(Alice, Host, Operation.Read, Orders));
-        rules = new Dictionary<Guid, AccessRule> { [Guid.NewGuid()] = Rule("allow User:alice Read Literal orders-eu") };
+        rules = new Dictionary<Guid, AccessRule> { [Guid.NewGuid()] = ParseRule("allow User:alice Read Literal orders-eu") };
         Assert.True(authorizer.IsAllowed(Alice, Host, Operation.Read, Orders));
     }
 
@@ -129,7 +129,7 @@ public class AclTests
     }
 
     /// <summary>The rules of Kafka's documentation, one after the other.</summary>
-    private static bool Judge(List<AccessRule> rules, Principal principal, string host, Operation operation, Resource resource, bool withoutRule)
+    private static bool IsAllowedByModel(List<AccessRule> rules, Principal principal, string host, Operation operation, Resource resource, bool withoutRule)
     {
         var forResource = rules.Where(rule => rule.ResourceType == resource.Type && (rule.Pattern == RulePattern.Prefixed
             ? resource.Name.StartsWith(rule.ResourceName, StringComparison.Ordinal)
@@ -169,7 +169,7 @@ public class AclTests
     /// <summary>Short names from a small alphabet are often prefixes of each other.</summary>
     private static string RandomName(Random random) => string.Concat(Enumerable.Range(0, random.Next(1, 6)).Select(_ => "ab-"[random.Next(3)]));
 
-    private static RuleAuthorizer Authorizer(string rules) => Authorizer([.. rules.Split(';').Select(Rule)]);
+    private static RuleAuthorizer Authorizer(string rules) => Authorizer([.. rules.Split(';').Select(ParseRule)]);
 
     private static RuleAuthorizer Authorizer(IReadOnlyList<AccessRule> rules, string[]? superUsers = null, bool allowWithoutRule = false)
     {
@@ -177,7 +177,7 @@ public class AclTests
         return new RuleAuthorizer(() => byId, superUsers ?? [], allowWithoutRule);
     }
 
-    private static AccessRule Rule(string text)
+    private static AccessRule ParseRule(string text)
     {
         if (text.Split(' ') is not [var permission, var principal, var operation, var pattern, var name])
         {

@@ -14,15 +14,15 @@ public class QuotaTests
     [Fact]
     public void Without_a_quota_nothing_is_held_back()
     {
-        Assert.False(Quotas().AreSet);
-        Assert.Equal(TimeSpan.Zero, Quotas().Take(QuotaKeys.ProducerByteRate, Alice, "app", 1e12));
+        Assert.False(CreateQuotas().AreSet);
+        Assert.Equal(TimeSpan.Zero, CreateQuotas().Take(QuotaKeys.ProducerByteRate, Alice, "app", 1e12));
     }
 
     [Fact]
     public void A_burst_is_free_and_what_follows_is_paid_by_a_pause()
     {
-        Set(new("alice"), null, 100);
-        var quotas = Quotas();
+        SetQuota(new("alice"), null, 100);
+        var quotas = CreateQuotas();
         Assert.Equal(TimeSpan.Zero, Take(quotas, Alice, "app", 1000));
         Assert.Equal(TimeSpan.FromSeconds(2), Take(quotas, Alice, "app", 200));
         _clock.Advance(TimeSpan.FromSeconds(2));
@@ -35,8 +35,8 @@ public class QuotaTests
     [Fact]
     public void A_producer_that_reconnects_instead_of_pausing_owes_only_its_recent_bytes()
     {
-        Set(new("alice"), null, 100);
-        var quotas = Quotas();
+        SetQuota(new("alice"), null, 100);
+        var quotas = CreateQuotas();
         for (var second = 0; second < 1000; second++)
         {
             Assert.InRange(Take(quotas, Alice, "app", 1000).TotalSeconds, 0, 200);
@@ -57,8 +57,8 @@ public class QuotaTests
         var rate = 1;
         foreach (var (user, clientId) in order)
         {
-            Set(user, clientId, rate);
-            Assert.Equal(TimeSpan.FromSeconds(5), Take(Quotas(), Alice, "app", 15 * rate));
+            SetQuota(user, clientId, rate);
+            Assert.Equal(TimeSpan.FromSeconds(5), Take(CreateQuotas(), Alice, "app", 15 * rate));
             rate *= 2;
         }
     }
@@ -66,8 +66,8 @@ public class QuotaTests
     [Fact]
     public void Clients_share_the_quota_of_their_user_and_each_user_has_the_default_for_itself()
     {
-        Set(new(null), null, 100);
-        var quotas = Quotas();
+        SetQuota(new(null), null, 100);
+        var quotas = CreateQuotas();
         Take(quotas, Alice, "one", 1000);
         Assert.Equal(TimeSpan.FromSeconds(1), Take(quotas, Alice, "two", 100));
         Assert.Equal(TimeSpan.Zero, Take(quotas, Principal.User("bob"), "one", 1000));
@@ -76,8 +76,8 @@ public class QuotaTests
     [Fact]
     public void What_is_refused_takes_nothing()
     {
-        Set(new("alice"), null, 1, QuotaKeys.ControllerMutationRate);
-        var quotas = Quotas();
+        SetQuota(new("alice"), null, 1, QuotaKeys.ControllerMutationRate);
+        var quotas = CreateQuotas();
         Assert.Equal(TimeSpan.Zero, quotas.TryTake(QuotaKeys.ControllerMutationRate, Alice, null, 12));
         Assert.Equal(TimeSpan.FromSeconds(2), quotas.TryTake(QuotaKeys.ControllerMutationRate, Alice, null, 100));
         _clock.Advance(TimeSpan.FromSeconds(2));
@@ -88,7 +88,7 @@ public class QuotaTests
     public void Addresses_open_connections_at_their_rate()
     {
         _set = _set.Add(new(null, null, new(null)), ImmutableSortedDictionary<string, double>.Empty.Add(QuotaKeys.ConnectionCreationRate, 1));
-        var quotas = Quotas();
+        var quotas = CreateQuotas();
         var opened = Enumerable.Range(0, 100).Count(_ => quotas.TryConnect("10.0.0.1") == TimeSpan.Zero);
         Assert.InRange(opened, 10, 11);
         Assert.Equal(TimeSpan.Zero, quotas.TryConnect("10.0.0.2"));
@@ -97,8 +97,8 @@ public class QuotaTests
     [Fact]
     public void Client_ids_that_are_made_up_take_bounded_memory_and_win_nothing_in_the_end()
     {
-        Set(new(null), new(null), 1);
-        var quotas = Quotas();
+        SetQuota(new(null), new(null), 1);
+        var quotas = CreateQuotas();
         for (var id = 0; id < 60_000; id++)
         {
             Take(quotas, Alice, $"app-{id}", 1);
@@ -112,20 +112,20 @@ public class QuotaTests
     public void Only_a_quota_that_names_a_service_of_the_node_holds_for_it()
     {
         var sql = Principal.Service("sql");
-        Set(new(null), null, 100);
-        Set(null, new(null), 100);
-        Set(new(null), new(null), 100);
-        Assert.Equal(TimeSpan.Zero, Take(Quotas(), sql, "sql", 1200));
+        SetQuota(new(null), null, 100);
+        SetQuota(null, new(null), 100);
+        SetQuota(new(null), new(null), 100);
+        Assert.Equal(TimeSpan.Zero, Take(CreateQuotas(), sql, "sql", 1200));
 
-        Set(null, new("sql"), 100);
-        Assert.Equal(TimeSpan.FromSeconds(2), Take(Quotas(), sql, "sql", 1200));
+        SetQuota(null, new("sql"), 100);
+        Assert.Equal(TimeSpan.FromSeconds(2), Take(CreateQuotas(), sql, "sql", 1200));
     }
 
     private static TimeSpan Take(ClientQuotas quotas, Principal user, string clientId, double amount) =>
         quotas.Take(QuotaKeys.ProducerByteRate, user, clientId, amount);
 
-    private ClientQuotas Quotas() => new(() => _set, TimeSpan.FromSeconds(10), _clock);
+    private ClientQuotas CreateQuotas() => new(() => _set, TimeSpan.FromSeconds(10), _clock);
 
-    private void Set(QuotaPart? user, QuotaPart? clientId, double rate, string key = QuotaKeys.ProducerByteRate) =>
+    private void SetQuota(QuotaPart? user, QuotaPart? clientId, double rate, string key = QuotaKeys.ProducerByteRate) =>
         _set = _set.SetItem(new(user, clientId, null), ImmutableSortedDictionary<string, double>.Empty.Add(key, rate));
 }

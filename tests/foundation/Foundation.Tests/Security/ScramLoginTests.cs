@@ -37,12 +37,12 @@ public class ScramLoginTests
     public async Task An_unknown_user_cannot_be_distinguished_from_a_wrong_password()
     {
         _users.Add("alice", ScramCredential.Of(ScramHash.Sha256, "secret", 8192));
-        var known = await Challenge("alice");
-        var unknown = await Challenge("bob");
+        var known = await GetChallengeAsync("alice");
+        var unknown = await GetChallengeAsync("bob");
         Assert.Equal(known.Length, unknown.Length);
         Assert.EndsWith(",i=8192", unknown);
-        Assert.Equal(SaltOf(unknown), SaltOf(await Challenge("bob")));
-        Assert.NotEqual(SaltOf(unknown), SaltOf(await Challenge("carol")));
+        Assert.Equal(GetSalt(unknown), GetSalt(await GetChallengeAsync("bob")));
+        Assert.NotEqual(GetSalt(unknown), GetSalt(await GetChallengeAsync("carol")));
         var wrong = Assert.IsType<ExchangeStep.Rejected>(await LogIn(ScramHash.Sha256, "alice", "wrong"));
         var nobody = Assert.IsType<ExchangeStep.Rejected>(await LogIn(ScramHash.Sha256, "bob", "wrong"));
         Assert.Equal((wrong.Response, wrong.Bytes.Text()), (nobody.Response, nobody.Bytes.Text()));
@@ -61,7 +61,7 @@ public class ScramLoginTests
     [InlineData("p=tls-unique,,n=alice,r=abc")]
     [InlineData("n,a=bob,n=alice,r=abc")]
     public async Task A_first_message_of_another_form_is_refused(string message) =>
-        Assert.IsType<ExchangeStep.Rejected>(await Mechanism(ScramHash.Sha256).Begin().Say(message));
+        Assert.IsType<ExchangeStep.Rejected>(await CreateMechanism(ScramHash.Sha256).Begin().Say(message));
 
     [Theory]
     [InlineData("c=biws,r={0},p=AAAA")]
@@ -72,7 +72,7 @@ public class ScramLoginTests
     public async Task A_second_message_of_another_form_is_refused_and_ends_the_login(string form)
     {
         _users.Add("alice", ScramCredential.Of(ScramHash.Sha256, "secret"));
-        var exchange = Mechanism(ScramHash.Sha256).Begin();
+        var exchange = CreateMechanism(ScramHash.Sha256).Begin();
         var nonce = Assert.IsType<ExchangeStep.Challenge>(await exchange.Say("n,,n=alice,r=abc")).Bytes.Text().Split(',')[0][2..];
         Assert.IsType<ExchangeStep.Rejected>(await exchange.Say(string.Format(null, form, nonce)));
         Assert.IsType<ExchangeStep.Rejected>(await exchange.Say("n,,n=alice,r=abc"));
@@ -81,7 +81,7 @@ public class ScramLoginTests
     [Fact]
     public async Task An_old_librdkafka_that_repeats_its_nonce_is_asked_to_update()
     {
-        var exchange = Mechanism(ScramHash.Sha256).Begin();
+        var exchange = CreateMechanism(ScramHash.Sha256).Begin();
         var nonce = Assert.IsType<ExchangeStep.Challenge>(await exchange.Say("n,,n=alice,r=abc")).Bytes.Text().Split(',')[0][2..];
         var rejected = Assert.IsType<ExchangeStep.Rejected>(await exchange.Say($"c=biws,r=abc{nonce},p=AAAA"));
         Assert.All([rejected.Response, rejected.Reason], text => Assert.Matches("librdkafka is too old .*2.6.1.*PLAIN", text));
@@ -97,7 +97,7 @@ public class ScramLoginTests
         Assert.False(await passwords.VerifyAsync("bob", "secret"));
     }
 
-    private ScramMechanism Mechanism(ScramHash hash) => new(new ScramUsers(hash, _users));
+    private ScramMechanism CreateMechanism(ScramHash hash) => new(new ScramUsers(hash, _users));
 
     [Theory]
     [InlineData(1, true)]
@@ -110,10 +110,10 @@ public class ScramLoginTests
         Assert.Equal(isAccepted, step is ExchangeStep.Accepted { Principal.Name: "alice", IsDelegated: true, ValidUntil: not null });
     }
 
-    private async Task<string> Challenge(string user) =>
-        Assert.IsType<ExchangeStep.Challenge>(await Mechanism(ScramHash.Sha256).Begin().Say($"n,,n={user},r=abc")).Bytes.Text();
+    private async Task<string> GetChallengeAsync(string user) =>
+        Assert.IsType<ExchangeStep.Challenge>(await CreateMechanism(ScramHash.Sha256).Begin().Say($"n,,n={user},r=abc")).Bytes.Text();
 
-    private static string SaltOf(string challenge) => challenge.Split(',')[1];
+    private static string GetSalt(string challenge) => challenge.Split(',')[1];
 
     [Fact]
     public async Task A_broker_logs_in_for_a_service_and_a_user_for_nothing_but_itself()
@@ -135,7 +135,7 @@ public class ScramLoginTests
 
     private async Task<ExchangeStep> LogIn(ScramHash hash, string user, string password)
     {
-        var exchange = Mechanism(hash).Begin();
+        var exchange = CreateMechanism(hash).Begin();
         var bare = $"n={user.Replace("=", "=3D").Replace(",", "=2C")},r=abc";
         var challenge = Assert.IsType<ExchangeStep.Challenge>(await exchange.Say("n,," + bare)).Bytes.Text();
         return await exchange.NextAsync(ScramClient.Final(hash, password, bare, challenge), CancellationToken.None);

@@ -28,7 +28,7 @@ public sealed class TokenLoginTests
     [Fact]
     public async Task A_token_of_development_makes_its_subject_known_until_it_expires()
     {
-        var token = JsonWebToken.Unsigned($$"""{"sub":"alice","exp":{{Expiry}},"scope":"kafka other"}""");
+        var token = JsonWebToken.CreateUnsigned($$"""{"sub":"alice","exp":{{Expiry}},"scope":"kafka other"}""");
         var accepted = Assert.IsType<ExchangeStep.Accepted>(
             await LogIn(new UnsecuredTokens(new TokenRules { Scopes = ["kafka"], ClockSkew = TimeSpan.Zero }, _clock), token));
         Assert.Equal(("User:alice", (DateTimeOffset?)Now.AddHours(1)), (accepted.Principal.ToString(), accepted.ValidUntil));
@@ -42,7 +42,7 @@ public sealed class TokenLoginTests
         static string Part(string json) => Base64Url.EncodeToString(Encoding.Latin1.GetBytes(json));
         var token = $"{Part($$"""{"alg":"none","kid":{{name}}}""")}.{Part($$"""{"sub":{{name}},"exp":{{Expiry}}}""")}.";
         Assert.IsType<ExchangeStep.Rejected>(await LogIn(new UnsecuredTokens(new TokenRules(), _clock), token));
-        Assert.IsType<ExchangeStep.Rejected>(await LogIn(Signed(new TokenRules()), token));
+        Assert.IsType<ExchangeStep.Rejected>(await LogIn(CreateSignedTokenValidator(new TokenRules()), token));
     }
 
     [Theory]
@@ -53,7 +53,7 @@ public sealed class TokenLoginTests
     {
         var claims = $$"""{"sub":"alice","iss":"https://issuer","aud":["kafka","x"],"exp":{{Expiry}}}""";
         Assert.IsType<ExchangeStep.Accepted>(
-            await LogIn(Signed(new TokenRules { Issuer = "https://issuer", Audiences = ["kafka"] }), Sign(key, algorithm, claims)));
+            await LogIn(CreateSignedTokenValidator(new TokenRules { Issuer = "https://issuer", Audiences = ["kafka"] }), Sign(key, algorithm, claims)));
         Assert.Equal(1, _reads);
     }
 
@@ -70,7 +70,7 @@ public sealed class TokenLoginTests
     public async Task A_signed_token_with_wrong_claims_is_refused_with_the_reason(string claims, string reason)
     {
         var rejected = Assert.IsType<ExchangeStep.Rejected>(
-            await LogIn(Signed(new TokenRules { Issuer = "https://issuer", Audiences = ["kafka"] }), Sign("rsa", "RS256", claims)));
+            await LogIn(CreateSignedTokenValidator(new TokenRules { Issuer = "https://issuer", Audiences = ["kafka"] }), Sign("rsa", "RS256", claims)));
         Assert.Contains(reason, rejected.Response);
     }
 
@@ -79,15 +79,15 @@ public sealed class TokenLoginTests
     {
         var claims = $$"""{"sub":"alice","exp":{{Expiry}}}""";
         var good = Sign("rsa", "RS256", claims);
-        var other = good.Split('.') is [var header, _, var signature] ? $"{header}.{Text($$"""{"sub":"admin","exp":{{Expiry}}}""")}.{signature}" : "";
+        var other = good.Split('.') is [var header, _, var signature] ? $"{header}.{EncodeBase64Url($$"""{"sub":"admin","exp":{{Expiry}}}""")}.{signature}" : "";
         string[] forged =
         [
-            other, JsonWebToken.Unsigned(claims), good[..good.LastIndexOf('.')] + ".", good[..^4], Sign("curve", "RS256", claims),
+            other, JsonWebToken.CreateUnsigned(claims), good[..good.LastIndexOf('.')] + ".", good[..^4], Sign("curve", "RS256", claims),
             Sign("rsa", "RS256", claims, AnotherRsa), Sign("rsa", "HS256", claims), "a.b.c", "..", "x",
         ];
         foreach (var token in forged)
         {
-            Assert.IsType<ExchangeStep.Rejected>(await LogIn(Signed(new TokenRules()), token));
+            Assert.IsType<ExchangeStep.Rejected>(await LogIn(CreateSignedTokenValidator(new TokenRules()), token));
         }
     }
 
@@ -103,14 +103,14 @@ public sealed class TokenLoginTests
         string[] keys =
             ["""{"kty":"RSA","n":5}""", RsaKey("rsa"), RsaKey("short", weak), """{"alg":"PS512",""" + RsaKey("for-PS512")[1..], CurveKey("curve")];
         _issuer = () => $$"""{"keys":[{{string.Join(',', keys)}}]}""";
-        var signed = $"{Text(header)}.{Text("""{"sub":"alice","exp":4000000000}""")}";
+        var signed = $"{EncodeBase64Url(header)}.{EncodeBase64Url("""{"sub":"alice","exp":4000000000}""")}";
         var data = Encoding.ASCII.GetBytes(signed);
         var rsa = header.Contains("short") ? weak : Rsa;
         var signature = header.Contains("ES384")
             ? Curve.SignData(data, HashAlgorithmName.SHA384)
             : rsa.SignData(data, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
 
-        var step = await LogIn(Signed(new TokenRules()), $"{signed}.{Base64Url.EncodeToString(signature)}");
+        var step = await LogIn(CreateSignedTokenValidator(new TokenRules()), $"{signed}.{Base64Url.EncodeToString(signature)}");
 
         Assert.Equal(isAccepted, step is ExchangeStep.Accepted);
     }
@@ -118,7 +118,7 @@ public sealed class TokenLoginTests
     [Fact]
     public async Task New_keys_are_read_when_a_token_names_one_and_not_more_often_than_the_pause_allows()
     {
-        var tokens = Signed(new TokenRules());
+        var tokens = CreateSignedTokenValidator(new TokenRules());
         var claims = $$"""{"sub":"alice","exp":{{Expiry}}}""";
         await LogIn(tokens, Sign("rsa", "RS256", claims));
         for (var attempt = 0; attempt < 5; attempt++)
@@ -135,7 +135,7 @@ public sealed class TokenLoginTests
     [Fact]
     public async Task Known_keys_stay_in_force_while_the_issuer_is_away()
     {
-        var tokens = Signed(new TokenRules());
+        var tokens = CreateSignedTokenValidator(new TokenRules());
         var claims = """{"sub":"alice","exp":4000000000}""";
         await LogIn(tokens, Sign("rsa", "RS256", claims));
         _issuer = () => throw new HttpRequestException("unreachable");
@@ -153,9 +153,9 @@ public sealed class TokenLoginTests
     [InlineData("n,,\u0001auth=Bearer abc\u0001auth=Bearer abc\u0001\u0001")]
     public async Task A_message_of_another_form_is_refused(string message) =>
         Assert.Contains(
-            "malformed", Assert.IsType<ExchangeStep.Rejected>(await new OAuthBearerMechanism(Signed(new TokenRules())).Begin().Say(message)).Reason);
+            "malformed", Assert.IsType<ExchangeStep.Rejected>(await new OAuthBearerMechanism(CreateSignedTokenValidator(new TokenRules())).Begin().Say(message)).Reason);
 
-    private SignedTokens Signed(TokenRules rules) => new(
+    private SignedTokens CreateSignedTokenValidator(TokenRules rules) => new(
         new JsonWebKeys(
             _ =>
             {
@@ -174,7 +174,7 @@ public sealed class TokenLoginTests
 
     private static string Sign(string key, string algorithm, string claims, RSA? another = null)
     {
-        var signed = $"{Text($$"""{"alg":"{{algorithm}}","kid":"{{key}}"}""")}.{Text(claims)}";
+        var signed = $"{EncodeBase64Url($$"""{"alg":"{{algorithm}}","kid":"{{key}}"}""")}.{EncodeBase64Url(claims)}";
         var data = Encoding.ASCII.GetBytes(signed);
         var signature = algorithm switch
         {
@@ -197,5 +197,5 @@ public sealed class TokenLoginTests
         return $$"""{"kty":"EC","crv":"P-256","kid":"{{id}}","x":"{{Base64Url.EncodeToString(key.Q.X)}}","y":"{{Base64Url.EncodeToString(key.Q.Y)}}"}""";
     }
 
-    private static string Text(string json) => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(json));
+    private static string EncodeBase64Url(string json) => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(json));
 }

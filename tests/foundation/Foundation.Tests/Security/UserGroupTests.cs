@@ -30,7 +30,7 @@ public sealed class UserGroupTests
     [InlineData("+User:alice -Group:guests", "", null, false)]
     public void A_user_has_the_rules_of_its_groups(string rules, string ofToken, string? ofDirectory, bool isAllowed)
     {
-        var authorizer = AuthorizerOf(rules, [], ofDirectory);
+        var authorizer = CreateAuthorizer(rules, [], ofDirectory);
         var user = Alice.In(ofToken.Split(','));
         Assert.Equal(isAllowed, authorizer.IsAllowed(user, "", Operation.Write, Orders));
         Assert.Equal(isAllowed, authorizer.IsAllowedOnAny(user, "", Operation.Write, ResourceType.Topic));
@@ -44,14 +44,14 @@ public sealed class UserGroupTests
     [InlineData("User:admins", "admins", "admins", false)]
     public void Super_users_may_be_groups(string superUser, string ofToken, string? ofDirectory, bool isAllowed) =>
         Assert.Equal(
-            isAllowed, AuthorizerOf("-Group:guests", [superUser], ofDirectory).IsAllowed(Alice.In(ofToken.Split(',')), "", Operation.Write, Orders));
+            isAllowed, CreateAuthorizer("-Group:guests", [superUser], ofDirectory).IsAllowed(Alice.In(ofToken.Split(',')), "", Operation.Write, Orders));
 
     [Fact]
     public void A_service_is_in_no_group()
     {
         var service = Principal.Service("connect");
-        Assert.False(AuthorizerOf("+Group:admins", ["Group:admins"], "admins").IsAllowed(service, "", Operation.Write, Orders));
-        Assert.True(AuthorizerOf("+Service:connect -Group:guests", [], null).IsAllowed(service, "", Operation.Write, Orders));
+        Assert.False(CreateAuthorizer("+Group:admins", ["Group:admins"], "admins").IsAllowed(service, "", Operation.Write, Orders));
+        Assert.True(CreateAuthorizer("+Service:connect -Group:guests", [], null).IsAllowed(service, "", Operation.Write, Orders));
     }
 
     [Theory]
@@ -67,7 +67,7 @@ public sealed class UserGroupTests
     public async Task A_token_names_all_its_groups_or_is_refused(string? name, string claim, string? groups)
     {
         var result = await new UnsecuredTokens(new TokenRules { GroupsClaim = name }, TimeProvider.System)
-            .ValidateAsync(JsonWebToken.Unsigned($$"""{"sub":"alice","exp":200000000000,{{claim}}}"""), CancellationToken.None);
+            .ValidateAsync(JsonWebToken.CreateUnsigned($$"""{"sub":"alice","exp":200000000000,{{claim}}}"""), CancellationToken.None);
         Assert.Equal(groups, result.Principal is { } user ? string.Join('|', user.Groups) : null);
     }
 
@@ -89,7 +89,7 @@ public sealed class UserGroupTests
     }
 
     /// <param name="rules">Principals that may (+) or may not (-) write to the topic.</param>
-    private static IAuthorizer AuthorizerOf(string rules, string[] superUsers, string? ofDirectory)
+    private static IAuthorizer CreateAuthorizer(string rules, string[] superUsers, string? ofDirectory)
     {
         var all = rules.Split(' ').ToDictionary(_ => Guid.NewGuid(), rule => new AccessRule(
             Orders.Type, Orders.Name, RulePattern.Literal, rule[1..], "*", Operation.Write,

@@ -10,7 +10,7 @@ public sealed class AccessCommandTests(MilenaFixture milena) : CommandTest(milen
     public async Task A_user_is_added_with_a_typed_password_listed_and_deleted()
     {
         var user = NewName("alice");
-        Assert.Equal((0, $"The user {user} can authenticate.\n", "Password: "), await OutcomeAsync(["user", "set", user], typed: "secret"));
+        Assert.Equal((0, $"The user {user} can authenticate.\n", "Password: "), await RunForOutcomeAsync(["user", "set", user], typed: "secret"));
         Assert.Equal(
             [new ScramCredential(ScramMechanism.Sha256, 8192), new ScramCredential(ScramMechanism.Sha512, 8192)],
             (await Client.Admin.DescribeScramUsersAsync())[user]);
@@ -64,7 +64,7 @@ public sealed class AccessCommandTests(MilenaFixture milena) : CommandTest(milen
         Assert.Equal("There are no topics. Try: milena topic create NAME\n", (await RunAsync("topic", "list")).Succeeded());
     }
 
-    private async Task<(int ExitCode, string Output, string Errors)> OutcomeAsync(string[] arguments, string typed)
+    private async Task<(int ExitCode, string Output, string Errors)> RunForOutcomeAsync(string[] arguments, string typed)
     {
         var run = await RunAsync(arguments, typed);
         return (run.ExitCode, run.Output, run.Errors);

@@ -42,11 +42,11 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
     [Fact]
     public async Task A_user_logs_in_with_its_password_and_may_do_what_its_rules_say()
     {
-        await MilenaAsync(["user", "set", "alice"], typed: "secret");
+        await RunAsSuperUserAsync(["user", "set", "alice"], typed: "secret");
         await using var alice = Connect("alice", "secret");
         Assert.Empty(await alice.Admin.ListTopicsAsync());
-        await MilenaAsync("acl", "allow", "alice", "produce", "--topic", "orders");
-        await MilenaAsync("acl", "allow", "alice", "consume", "--topic", "orders", "--group", "billing");
+        await RunAsSuperUserAsync("acl", "allow", "alice", "produce", "--topic", "orders");
+        await RunAsSuperUserAsync("acl", "allow", "alice", "consume", "--topic", "orders", "--group", "billing");
         Assert.Equal("orders", Assert.Single(await alice.Admin.ListTopicsAsync()).Name);
         await alice.SendAsync("orders", "a", "1");
         Assert.Equal("1", await ReadAsync(alice));
@@ -62,11 +62,11 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
     public async Task The_rules_for_a_service_hold_at_the_brokers_of_other_nodes_too()
     {
         using var http = new HttpClient();
-        await MilenaAsync("acl", "allow", "Service:rest-proxy", "produce", "--topic", "shared");
+        await RunAsSuperUserAsync("acl", "allow", "Service:rest-proxy", "produce", "--topic", "shared");
         Assert.Equal(2, await ProduceAndCountAcceptedAsync());
-        await MilenaAsync("acl", "deny", "Service:rest-proxy", "write", "--topic", "shared");
+        await RunAsSuperUserAsync("acl", "deny", "Service:rest-proxy", "write", "--topic", "shared");
         Assert.Equal(0, await ProduceAndCountAcceptedAsync());
-        await MilenaAsync("acl", "delete", "--yes", "--topic", "shared", "--only", "deny");
+        await RunAsSuperUserAsync("acl", "delete", "--yes", "--topic", "shared", "--only", "deny");
         Assert.Equal(2, await ProduceAndCountAcceptedAsync());
 
         async Task<int> ProduceAndCountAcceptedAsync()
@@ -113,8 +113,8 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
             await admin.Admin.AlterConfigAsync(ConfigResource.Group("audit"), "consumer.session.timeout.ms", "50000");
             var manifest = Path.Combine(folder, "manifest.json");
             await cluster.Broker.WaitForMetadataAsync(Wait.Token());
-            await MilenaAsync("backup", folder, "--topics", "orders");
-            await MilenaAsync(["user", "set", "bob"], typed: "secret");
+            await RunAsSuperUserAsync("backup", folder, "--topics", "orders");
+            await RunAsSuperUserAsync(["user", "set", "bob"], typed: "secret");
             AclOperation[] allowed = [AclOperation.Read, AclOperation.DescribeConfigs];
             (await admin.Admin.CreateAclsAsync([.. allowed.Select(operation => new AclRule(AclResourceType.Topic, "orders", "User:bob", operation))]))
                 .ThrowIfFailed();
@@ -148,10 +148,10 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
         return orders.Current.Value;
     }
 
-    private Task MilenaAsync(params string[] arguments) => MilenaAsync(arguments, typed: null);
+    private Task RunAsSuperUserAsync(params string[] arguments) => RunAsSuperUserAsync(arguments, typed: null);
 
     /// <summary>Runs a command as the first user.</summary>
-    private async Task MilenaAsync(string[] arguments, string? typed)
+    private async Task RunAsSuperUserAsync(string[] arguments, string? typed)
     {
         await File.WriteAllTextAsync(
             _settings,

@@ -27,13 +27,13 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
         // What comes later is added by the next run alone.
         orders += 1;
         await Client.SendAsync("orders", "late", "value", partition: 1, timestamp: Noon);
-        await CommitAsync("done", 1, await EndAsync("orders", 1));
+        await CommitAsync("done", 1, await GetEndOffsetAsync("orders", 1));
         var second = await RunAsync("backup", _folder, "--topics", "orders");
         Assert.Equal((0, $"Copied 1 new record of 1 topic to {_folder}.\n"), (second.ExitCode, second.Output));
         Assert.Contains("Set them again after restoring: alice.", second.Errors);
 
         var restored = await Run.OfAsync(["restore", _folder, "--server", other.BootstrapServers]);
-        var all = orders + 2 + await EndAsync("_schemas", 0);
+        var all = orders + 2 + await GetEndOffsetAsync("_schemas", 0);
         Assert.Equal((0, $"Restored {all} records of 3 topics, and the offsets of 3 groups."), (restored.ExitCode, restored.Output.Trim()));
 
         Assert.Equal(await ReadAsync(Client, "orders", orders), await ReadAsync(other.Client, "orders", orders));
@@ -41,7 +41,7 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
         Assert.Equal(orders, (await other.Client.Admin.ListOffsetsAsync("orders", OffsetSpec.Latest)).Sum(end => end.Value.Offset));
         foreach (var (group, partition) in new[] { ("halfway", 0), ("done", 0), ("done", 1) })
         {
-            Assert.Equal(await NextOfAsync(Client, group, partition), await NextOfAsync(other.Client, group, partition));
+            Assert.Equal(await DescribeNextRecordAsync(Client, group, partition), await DescribeNextRecordAsync(other.Client, group, partition));
         }
 
         // Its first two records were deleted before.
@@ -107,7 +107,7 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
         var manifest = Path.Combine(_folder, "manifest.json");
         Assert.Equal(
             (ExitCodes.Failure, $"milena: {manifest} is missing: {_folder} holds no backup, or one that was not completed.\n"),
-            await RejectionAsync());
+            await TryRestoreAsync());
         Assert.Equal(0, (await RunAsync("backup", _folder, "--topics", topic)).ExitCode);
         Assert.Equal(0, (await RunAsync("restore", _folder, "--append", "--dry-run")).ExitCode);
 
@@ -115,11 +115,11 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
         var bytes = await File.ReadAllBytesAsync(file);
         bytes[^1] ^= 1;
         await File.WriteAllBytesAsync(file, bytes);
-        Assert.Equal((ExitCodes.Failure, $"milena: {file} is damaged: its checksum is wrong.\n"), await RejectionAsync());
+        Assert.Equal((ExitCodes.Failure, $"milena: {file} is damaged: its checksum is wrong.\n"), await TryRestoreAsync());
         File.Delete(file);
-        Assert.StartsWith($"milena: {file} is missing", (await RejectionAsync()).Errors);
+        Assert.StartsWith($"milena: {file} is missing", (await TryRestoreAsync()).Errors);
         await File.WriteAllTextAsync(manifest, (await File.ReadAllTextAsync(manifest)).Replace("\"records\":1", "\"records\":2"));
-        Assert.Equal((ExitCodes.Failure, $"milena: {manifest} is damaged: its checksum is wrong.\n"), await RejectionAsync());
+        Assert.Equal((ExitCodes.Failure, $"milena: {manifest} is damaged: its checksum is wrong.\n"), await TryRestoreAsync());
         // The other test copies all topics.
         await Client.Admin.DeleteTopicAsync(topic);
     }
@@ -153,7 +153,7 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
         (await Client.Admin.DeleteTopicsAsync([topic, other])).ThrowIfFailed();
     }
 
-    private async Task<(int ExitCode, string Errors)> RejectionAsync()
+    private async Task<(int ExitCode, string Errors)> TryRestoreAsync()
     {
         var run = await RunAsync("restore", _folder, "--append");
         return (run.ExitCode, run.Errors);
@@ -194,7 +194,7 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
         await Wait.WhenAsync(
             Broker.NextChangeAsync, async () => (await Client.Admin.DescribeTransactionsAsync(["billing"]))["billing"].State == "CompleteCommit");
         await CommitAsync("halfway", 0, 4);
-        await CommitAsync("done", 0, await EndAsync("orders", 0));
+        await CommitAsync("done", 0, await GetEndOffsetAsync("orders", 0));
         (await Client.Admin.AlterShareOffsetsAsync("sharers", new Dictionary<TopicPartition, long> { [new("orders", 0)] = 4 })).ThrowIfFailed();
         await Client.Admin.AlterConfigAsync(ConfigResource.Group("halfway"), "consumer.session.timeout.ms", "50000");
         await Client.Admin.AlterConfigAsync(ConfigResource.AllBrokers, "message.max.bytes", "2000000");
@@ -211,7 +211,7 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
     private async Task CommitAsync(string group, int partition, long offset) =>
         (await Client.Admin.AlterGroupOffsetsAsync(group, new Dictionary<TopicPartition, CommittedOffset> { [new("orders", partition)] = new(offset, "note") })).ThrowIfFailed();
 
-    private async Task<long> EndAsync(string topic, int partition) =>
+    private async Task<long> GetEndOffsetAsync(string topic, int partition) =>
         (await Client.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest))[partition].Offset!.Value;
 
     /// <summary>Records as text, without their offsets.</summary>
@@ -225,10 +225,10 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
             records.Add(await consumer.NextAsync(timeout));
         }
 
-        return [.. records.OrderBy(record => record.Partition).ThenBy(record => record.Offset).Select(TextOf)];
+        return [.. records.OrderBy(record => record.Partition).ThenBy(record => record.Offset).Select(FormatRecord)];
     }
 
-    private static string TextOf(ConsumedRecord<string, string> record)
+    private static string FormatRecord(ConsumedRecord<string, string> record)
     {
         var headers = string.Join(',', record.Headers.Select(header => $"{header.Key}:{FormatHex(header.Value)}"));
         return $"{record.Partition} {record.Timestamp:O} {record.Key ?? "null"}={record.Value ?? "null"} {headers}";
@@ -237,7 +237,7 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
     }
 
     /// <summary>What a group reads next, and the note that it has left.</summary>
-    private static async Task<string> NextOfAsync(MilenaClient client, string group, int partition)
+    private static async Task<string> DescribeNextRecordAsync(MilenaClient client, string group, int partition)
     {
         var place = new TopicPartition("orders", partition);
         var committed = (await client.Admin.ListGroupOffsetsAsync(group))[place];
@@ -249,7 +249,7 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
         var timeout = Wait.Token();
         await using var consumer = client.CreateConsumer<string, string>(group: null, new ConsumerOptions { ReadCommitted = true });
         consumer.Assign(new Dictionary<TopicPartition, long> { [place] = committed.Offset });
-        return $"{TextOf(await consumer.NextAsync(timeout))}, {committed.Metadata}";
+        return $"{FormatRecord(await consumer.NextAsync(timeout))}, {committed.Metadata}";
     }
 
     private static TestBrokerOptions Options => new()

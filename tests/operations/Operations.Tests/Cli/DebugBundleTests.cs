@@ -20,7 +20,7 @@ public sealed class DebugBundleTests(WholeNode node)
         var log = node.Write("refused hunter2-of-the-shop\nat jdbc:mysql://me:hunter3@db/a?password=hunter4&b=c\n", "node.log");
         var run = await node.RunAsync("debug", "bundle", _zip, "--metrics", node.Metrics, "--log", log);
         Assert.Equal(ExitCodes.Success, run.ExitCode);
-        var parts = Read();
+        var parts = ReadBundle();
         // The groups and topics of queries that other tests have dropped may go meanwhile.
         Assert.All(parts["missing.txt"].Split('\n')[..^1], line => Assert.Matches("^(topic|group)s/details", line));
         Assert.Equal("refused (secret)\nat jdbc:mysql://me:(secret)@db/a?password=(secret)&b=c\n", parts["logs/1-node.log"]);
@@ -49,7 +49,7 @@ public sealed class DebugBundleTests(WholeNode node)
             "--log", Path.Combine(node.Folder, "none.log"), "--log", node.Write($"first\n{new string('x', 17 << 20)}\nlast\n", "long.log"),
         ];
         Assert.Equal(ExitCodes.Success, (await Run.OfAsync(command)).ExitCode);
-        var parts = Read();
+        var parts = ReadBundle();
         Assert.Equal("(earlier lines are left out)\nlast\n", parts["logs/2-long.log"]);
         Assert.Superset(
             new HashSet<string> { "cluster/brokers.jsonl", "connectors/status.json", "sql/catalog.json", "logs/1-none.log", "metrics" },
@@ -58,10 +58,10 @@ public sealed class DebugBundleTests(WholeNode node)
 
         // The file is not overwritten.
         Assert.Equal(ExitCodes.Usage, (await Run.OfAsync(command)).ExitCode);
-        Assert.Equal(parts, Read());
+        Assert.Equal(parts, ReadBundle());
     }
 
-    private Dictionary<string, string> Read()
+    private Dictionary<string, string> ReadBundle()
     {
         using var zip = ZipFile.OpenRead(_zip);
         return zip.Entries.ToDictionary(entry => entry.FullName, entry =>

@@ -28,7 +28,7 @@ public sealed partial class DocumentedCommandTests
         List<string> mistakes = [];
         foreach (var file in files)
         {
-            var found = await MistakesInAsync(await File.ReadAllTextAsync(file));
+            var found = await FindMistakesAsync(await File.ReadAllTextAsync(file));
             mistakes.AddRange(found.Select(mistake => $"{Path.GetRelativePath(Checkout.Root, file)}: {mistake}"));
         }
 
@@ -47,13 +47,13 @@ public sealed partial class DocumentedCommandTests
     [InlineData("ExecStart=/opt/milena/milena start --data-dir x", "--data-dir")]
     [InlineData("milena --port 1", "--port")]
     public async Task A_wrong_one_is_found(string text, string word) =>
-        Assert.EndsWith($"'{word}' is unknown", Assert.Single(await MistakesInAsync(text)), StringComparison.Ordinal);
+        Assert.EndsWith($"'{word}' is unknown", Assert.Single(await FindMistakesAsync(text)), StringComparison.Ordinal);
 
     private static IEnumerable<string> FilesBelow(string folder) => Directory.EnumerateDirectories(Checkout.PathOf(folder))
         .Where(below => Path.GetFileName(below) is not ("bin" or "obj" or "node_modules"))
         .SelectMany(FilesBelow).Concat(Directory.EnumerateFiles(Checkout.PathOf(folder)));
 
-    private static async Task<List<string>> MistakesInAsync(string text)
+    private static async Task<List<string>> FindMistakesAsync(string text)
     {
         text = ProgramConstant().Replace(text.ReplaceLineEndings("\n"), CommandTree.Program);
         if (!text.Contains(CommandTree.Program, StringComparison.Ordinal))
@@ -67,7 +67,7 @@ public sealed partial class DocumentedCommandTests
         foreach (Match mention in Mention().Matches(text))
         {
             string[] words = [.. mention.Groups["word"].Captures.Select(word => word.Value.TrimEnd('.', ',', ':'))];
-            if (await UnknownInAsync(words, isWhole: mention.Groups["opening"].Success) is { } unknown)
+            if (await FindUnknownWordAsync(words, isWhole: mention.Groups["opening"].Success) is { } unknown)
             {
                 mistakes.Add($"milena {string.Join(' ', words)}: '{unknown}' is unknown");
             }
@@ -78,14 +78,14 @@ public sealed partial class DocumentedCommandTests
 
     /// <param name="isWhole">False where the words may run on into a sentence.</param>
     /// <returns>The first word that the program does not know; null if it knows all.</returns>
-    private static async Task<string?> UnknownInAsync(string[] words, bool isWhole)
+    private static async Task<string?> FindUnknownWordAsync(string[] words, bool isWhole)
     {
         if (words[0] == CommandTree.Complete)
         {
             return null;
         }
 
-        if (await HelpAsync(words.TakeWhile(word => word[0] != '-')) is not { } help)
+        if (await GetHelpAsync(words.TakeWhile(word => word[0] != '-')) is not { } help)
         {
             return words[0];
         }
@@ -107,14 +107,14 @@ public sealed partial class DocumentedCommandTests
 
         if (help.Contains("the options of milena start", StringComparison.Ordinal))
         {
-            help += await HelpAsync([]);
+            help += await GetHelpAsync([]);
         }
 
         return options.FirstOrDefault(option => !Regex.IsMatch(help, $@"(?<![\w-]){Regex.Escape(option)}(?![\w-])"));
     }
 
     /// <returns>Null where the program has no such command.</returns>
-    private static async Task<string?> HelpAsync(IEnumerable<string> words)
+    private static async Task<string?> GetHelpAsync(IEnumerable<string> words)
     {
         using var output = new StringWriter();
         var exitCode = await Commands.RunAsync([.. words, "--help"], new Terminal(output, TextWriter.Null));

@@ -12,27 +12,27 @@ public sealed class GroupCommandTests(MilenaFixture milena) : CommandTest(milena
     [Fact]
     public async Task A_reset_is_shown_before_it_is_done()
     {
-        var (topic, group) = await ReadAsync(records: 5, read: 4);
+        var (topic, group) = await CreateTopicAndGroupAsync(records: 5, read: 4);
         Assert.Matches($@"(?m)^{group} +classic +Empty +0 +1$", (await RunAsync("group", "list", group)).Succeeded());
 
         var preview = (await RunAsync("group", "reset", group, "--to", "-3", "--dry-run", "--output", "json")).Succeeded();
         Assert.Equal($$"""{"topic":"{{topic}}","partition":0,"from":4,"to":1,"readAgain":3,"leftOut":0}""" + "\n", preview);
-        Assert.Equal(4, await CommittedAsync(group, topic));
+        Assert.Equal(4, await GetCommittedOffsetAsync(group, topic));
 
         var rejected = await RunAsync("group", "reset", group, "--to", "earliest");
         Assert.Equal(
             (ExitCodes.Usage, $"milena: The group '{group}' will read 4 records again, and leave 0 out. Add --yes to do it without being asked.\n"),
             (rejected.ExitCode, rejected.Errors));
-        Assert.Equal(4, await CommittedAsync(group, topic));
+        Assert.Equal(4, await GetCommittedOffsetAsync(group, topic));
 
         (await RunAsync("group", "reset", group, "--to", "earliest", "--topic", $"{topic}:0", "--yes")).Succeeded();
-        Assert.Equal(0, await CommittedAsync(group, topic));
+        Assert.Equal(0, await GetCommittedOffsetAsync(group, topic));
     }
 
     [Fact]
     public async Task A_group_is_described_and_deleted()
     {
-        var (topic, group) = await ReadAsync(records: 3, read: 1);
+        var (topic, group) = await CreateTopicAndGroupAsync(records: 3, read: 1);
         using var described = JsonDocument.Parse((await RunAsync("group", "describe", group, "--output", "json")).Succeeded());
         Assert.Equal(2, described.RootElement.GetProperty("lag").GetInt64());
         Assert.Equal(topic, described.RootElement.GetProperty("partitions")[0].GetProperty("topic").GetString());
@@ -95,7 +95,7 @@ public sealed class GroupCommandTests(MilenaFixture milena) : CommandTest(milena
         (await RunAsync("group", "delete", group, "--yes")).Succeeded();
     }
 
-    private async Task<(string Topic, string Group)> ReadAsync(int records, int read)
+    private async Task<(string Topic, string Group)> CreateTopicAndGroupAsync(int records, int read)
     {
         var topic = NewName("orders");
         var group = NewName("billing");
@@ -108,6 +108,6 @@ public sealed class GroupCommandTests(MilenaFixture milena) : CommandTest(milena
         return (topic, group);
     }
 
-    private async Task<long> CommittedAsync(string group, string topic) =>
+    private async Task<long> GetCommittedOffsetAsync(string group, string topic) =>
         (await Client.Admin.ListGroupOffsetsAsync(group))[new TopicPartition(topic, 0)].Offset;
 }

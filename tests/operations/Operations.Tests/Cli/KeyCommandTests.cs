@@ -12,7 +12,7 @@ public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena),
     [Fact]
     public async Task An_append_with_another_version_fails_and_prints_the_actual_one()
     {
-        var topic = await CreateAsync();
+        var topic = await CreateIndexedTopicAsync();
         Assert.Equal("-1\n", (await RunAsync("key", "version", topic, "a")).Succeeded());
         for (var i = 0; i < 2; i++)
         {
@@ -38,7 +38,7 @@ public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena),
     [InlineData("hex", "ff00")]
     public async Task A_key_that_was_produced_is_found_in_its_format(string format, string key)
     {
-        var topic = await CreateAsync();
+        var topic = await CreateIndexedTopicAsync();
         (await RunAsync("produce", topic, "--key", key, "--key-format", format, "--value", "x")).Succeeded();
         (await RunAsync("key", "append", topic, key, "--key-format", format, "--expect", "0", "--value", "y")).Succeeded();
         Assert.Equal("x\ny\n", (await RunAsync("key", "read", topic, key, "--key-format", format, "--values-only")).Succeeded());
@@ -47,7 +47,7 @@ public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena),
     [Fact]
     public async Task The_lines_of_a_file_are_appended_all_or_none_and_read_in_pages()
     {
-        var topic = await CreateAsync();
+        var topic = await CreateIndexedTopicAsync();
         var file = Path.GetTempFileName();
         try
         {
@@ -88,7 +88,7 @@ public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena),
     [Fact]
     public async Task A_lookup_masks_values_and_refuses_a_masked_key()
     {
-        var topic = await CreateAsync();
+        var topic = await CreateIndexedTopicAsync();
         await Client.SendAsync(topic, "a", """{"email":"secret"}""");
         var key = "a"u8.ToArray();
         var page = await KeysWith("email").ReadAsync(new RecordQuery(topic), key, fromVersion: null);
@@ -107,7 +107,7 @@ public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena),
     [InlineData("config set topic T milena.key.index=false")]
     public async Task Turning_the_index_off_needs_a_confirmation_where_it_is_final(string command)
     {
-        var final = await CreateAsync();
+        var final = await CreateIndexedTopicAsync();
         var single = NewName("keys");
         (await RunAsync("topic", "create", single, "--partitions", "1", "--set", "milena.key.index=true")).Succeeded();
         (await RunAsync(For(single))).Succeeded();
@@ -122,7 +122,7 @@ public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena),
         string[] For(string topic) => [.. command.Split(' ').Select(word => word == "T" ? topic : word)];
     }
 
-    private async Task<string> CreateAsync()
+    private async Task<string> CreateIndexedTopicAsync()
     {
         var topic = NewName("keys");
         await Client.Admin.CreateTopicAsync(topic, partitions: 3, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });

@@ -160,7 +160,7 @@ public sealed class RecordCommandTests(MilenaFixture milena) : CommandTest(milen
         await Client.SendAsync(topic, "key", new byte[] { 0, 0, 0, 0, 7, 200 });
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
-        var asked = ReportSchemaAsync(listener);
+        var asked = ServeSchemaOnceAsync(listener);
         var run = await RunAsync("consume", topic, "--from", "earliest", "--registry", $"http://{listener.LocalEndpoint}");
         await asked;
         Assert.StartsWith("milena: The data does not fit schema 7", run.Errors, StringComparison.Ordinal);
@@ -178,7 +178,7 @@ public sealed class RecordCommandTests(MilenaFixture milena) : CommandTest(milen
         try
         {
             await File.WriteAllTextAsync(config, $"schema.registry.url=http://{listener.LocalEndpoint}\nbasic.auth.user.info=alice:secret\n");
-            var asked = ReportSchemaAsync(listener);
+            var asked = ServeSchemaOnceAsync(listener);
             (await RunAsync("produce", topic, "--value", "\"a\"", "--value-format", "schema", "--config", config)).Succeeded();
             Assert.Contains("Authorization: Basic YWxpY2U6c2VjcmV0", await asked);
             Assert.Equal(
@@ -205,7 +205,7 @@ public sealed class RecordCommandTests(MilenaFixture milena) : CommandTest(milen
 
     /// <summary>Answers one request with the schema of id 7.</summary>
     /// <returns>The request line and the headers.</returns>
-    private static async Task<IReadOnlyList<string>> ReportSchemaAsync(TcpListener listener)
+    private static async Task<IReadOnlyList<string>> ServeSchemaOnceAsync(TcpListener listener)
     {
         using var client = await listener.AcceptTcpClientAsync();
         await using var stream = client.GetStream();

@@ -36,28 +36,28 @@ public sealed class ResourceCommandTests(WholeNode node)
     public async Task The_file_of_the_guide_is_applied_once_and_its_export_has_nothing_to_change()
     {
         var file = await ApplyGuideAsync(node);
-        Assert.Equal("Nothing has to change.\n", Done(await node.RunAsync("apply", file)).Output);
-        var export = Done(await node.RunAsync("export")).Output;
+        Assert.Equal("Nothing has to change.\n", AssertSuccess(await node.RunAsync("apply", file)).Output);
+        var export = AssertSuccess(await node.RunAsync("export")).Output;
         Assert.Contains("connection.password: {env: CONNECTOR_ARCHIVE_CONNECTION_PASSWORD}", export, StringComparison.Ordinal);
         Assert.Contains("auto.offset.reset' = 'earliest';", export, StringComparison.Ordinal);
-        Assert.Equal("Nothing would change.\n", Done(await node.RunAsync("plan", node.Write(export), "--prune", "--exit-code")).Output);
+        Assert.Equal("Nothing would change.\n", AssertSuccess(await node.RunAsync("plan", node.Write(export), "--prune", "--exit-code")).Output);
 
         // The topic that a query writes to stays, though the file does not name it.
-        Assert.DoesNotContain("PAYMENTS_LARGE", Done(await node.RunAsync("plan", file, "--prune")).Output, StringComparison.Ordinal);
+        Assert.DoesNotContain("PAYMENTS_LARGE", AssertSuccess(await node.RunAsync("plan", file, "--prune")).Output, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task An_export_applies_to_an_empty_cluster()
     {
         await ApplyGuideAsync(node);
-        Done(await node.RunAsync("apply", node.Write(History)));
+        AssertSuccess(await node.RunAsync("apply", node.Write(History)));
         await using var empty = await MilenaTestBroker.StartAsync(new TestBrokerOptions { SchemaRegistry = true });
         string[] there = ["--server", empty.BootstrapServers, "--registry", empty.SchemaRegistryUrl!];
         string[] export = ["export", "--only", "cluster,topics,groups,quotas,schemas"];
-        var text = Done(await node.RunAsync(export)).Output;
+        var text = AssertSuccess(await node.RunAsync(export)).Output;
         Assert.Contains("\"owner\":\"sales\"", text, StringComparison.Ordinal);
-        Done(await Run.OfAsync(["apply", node.Write(text), "--yes", .. there]));
-        Assert.Equal(Unnumbered(text), Unnumbered(Done(await Run.OfAsync([.. export, .. there])).Output));
+        AssertSuccess(await Run.OfAsync(["apply", node.Write(text), "--yes", .. there]));
+        Assert.Equal(RemoveVersionNumbers(text), RemoveVersionNumbers(AssertSuccess(await Run.OfAsync([.. export, .. there])).Output));
     }
 
     [Fact]
@@ -68,15 +68,15 @@ public sealed class ResourceCommandTests(WholeNode node)
         await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { SchemaRegistry = true });
         string[] there = ["--server", broker.BootstrapServers, "--registry", broker.SchemaRegistryUrl!];
         var file = node.Write($"schemas:\n  cards:\n    schema: '\"int\"'\n    rule-set: '{rules}'\n");
-        Assert.DoesNotContain(Password, Done(await Run.OfAsync(["apply", file, "--yes", .. there])).Output, StringComparison.Ordinal);
+        Assert.DoesNotContain(Password, AssertSuccess(await Run.OfAsync(["apply", file, "--yes", .. there])).Output, StringComparison.Ordinal);
 
-        var export = Done(await Run.OfAsync(["export", "--only", "schemas", .. there])).Output;
+        var export = AssertSuccess(await Run.OfAsync(["export", "--only", "schemas", .. there])).Output;
         Assert.Contains($"rule-set: {{env: {variable}}}", export, StringComparison.Ordinal);
         Assert.DoesNotContain(Password, export, StringComparison.Ordinal);
         string[] plan = ["plan", node.Write(export), .. there];
         Assert.Contains($"the variable {variable} does not exist", (await Run.OfAsync(plan)).Errors, StringComparison.Ordinal);
         Environment.SetEnvironmentVariable(variable, rules);
-        Assert.Equal("Nothing would change.\n", Done(await Run.OfAsync(plan)).Output);
+        Assert.Equal("Nothing would change.\n", AssertSuccess(await Run.OfAsync(plan)).Output);
     }
 
     [SkippableFact]
@@ -84,15 +84,15 @@ public sealed class ResourceCommandTests(WholeNode node)
     {
         Skip.IfNot(TestProfile.IsNightly, "It starts a second node.");
         await ApplyGuideAsync(node);
-        var text = Done(await node.RunAsync("export")).Output;
+        var text = AssertSuccess(await node.RunAsync("export")).Output;
         var empty = new WholeNode();
         await empty.InitializeAsync();
         try
         {
             Assert.Equal(ExitCodes.Failure, (await empty.RunAsync("apply", empty.Write(text))).ExitCode);
             empty.Write(Password, "secret");
-            Done(await empty.RunAsync("apply", empty.Write(Regex.Replace(text, @"\{env: \w+\}", "{file: secret}")), "--yes"));
-            Assert.Equal(Unnumbered(text), Unnumbered(Done(await empty.RunAsync("export")).Output));
+            AssertSuccess(await empty.RunAsync("apply", empty.Write(Regex.Replace(text, @"\{env: \w+\}", "{file: secret}")), "--yes"));
+            Assert.Equal(RemoveVersionNumbers(text), RemoveVersionNumbers(AssertSuccess(await empty.RunAsync("export")).Output));
         }
         finally
         {
@@ -120,7 +120,7 @@ public sealed class ResourceCommandTests(WholeNode node)
     [InlineData("{topics: {first: {}}, sql: 'DROP STREAM fixed DELETE TOPIC;'}", "defines nothing")]
     public async Task What_cannot_be_done_is_refused_before_anything_changes(string text, string reason)
     {
-        Done(await node.RunAsync("apply", node.Write("""
+        AssertSuccess(await node.RunAsync("apply", node.Write("""
             topics: {fixed: {partitions: 2}}
             schemas: {fixed: {schema: '"long"'}}
             sql: CREATE STREAM fixed (a INT) WITH (KAFKA_TOPIC='fixed', FORMAT='JSON');
@@ -128,13 +128,13 @@ public sealed class ResourceCommandTests(WholeNode node)
         var run = await node.RunAsync("apply", node.Write($"# A comment.\n{text}"), "--yes");
         Assert.Equal((ExitCodes.Failure, ""), (run.ExitCode, run.Output));
         Assert.Matches($"line 2: .*{Regex.Escape(reason)}", run.Errors);
-        Assert.DoesNotContain("first", await TopicsAsync());
+        Assert.DoesNotContain("first", await ListTopicsAsync());
     }
 
     [Fact]
     public async Task A_plan_names_the_keys_without_effect_and_the_nearest_ones()
     {
-        var run = Done(await node.RunAsync("plan", node.Write("""
+        var run = AssertSuccess(await node.RunAsync("plan", node.Write("""
             connectors:
               mistyped:
                 settings: {connector.class: FileStreamSink, topics: a, file: a.txt, errors.tolerence: all}
@@ -154,35 +154,35 @@ public sealed class ResourceCommandTests(WholeNode node)
     [Fact]
     public async Task Records_are_lost_only_on_request_and_after_a_confirmation()
     {
-        Done(await node.RunAsync("apply", node.Write("topics: {spare: {}, kept: {settings: {retention.ms: -1, min.cleanable.dirty.ratio: 0.50}}}")));
+        AssertSuccess(await node.RunAsync("apply", node.Write("topics: {spare: {}, kept: {settings: {retention.ms: -1, min.cleanable.dirty.ratio: 0.50}}}")));
         var fewer = node.Write("topics: {kept: {settings: {min.cleanable.dirty.ratio: 0.5}}}");
-        Assert.Equal("Nothing has to change.\n", Done(await node.RunAsync("apply", fewer, "--yes")).Output);
+        Assert.Equal("Nothing has to change.\n", AssertSuccess(await node.RunAsync("apply", fewer, "--yes")).Output);
         var shorter = await node.RunAsync("apply", node.Write("topics: {kept: {settings: {retention.ms: 1000}}}"));
         Assert.Equal((ExitCodes.Usage, ""), (shorter.ExitCode, shorter.Output));
         var declined = await Run.OfAsync(["apply", fewer, "--prune", .. node.Options], typed: "n");
         Assert.Equal((ExitCodes.Failure, ""), (declined.ExitCode, declined.Output));
         Assert.Contains("update topic kept: The change of retention.ms may delete records.", declined.Errors, StringComparison.Ordinal);
         Assert.Contains("delete topic spare: All its records are deleted.", declined.Errors, StringComparison.Ordinal);
-        Assert.Contains("spare", await TopicsAsync());
+        Assert.Contains("spare", await ListTopicsAsync());
     }
 
     [Fact]
     public async Task Pruning_deletes_all_in_an_order_that_works_and_spares_super_users_and_the_topics_of_services()
     {
         await ApplyGuideAsync(node);
-        Done(await node.RunAsync("apply", node.Write($"{History}\nusers: {{root: {{password: {{file: secrets/archive}}}}}}")));
+        AssertSuccess(await node.RunAsync("apply", node.Write($"{History}\nusers: {{root: {{password: {{file: secrets/archive}}}}}}")));
         var none = node.Write("{topics: {}, groups: {}, users: {}, rules: [], quotas: [], schemas: {}, connectors: {}, sql: []}");
-        Done(await node.RunAsync("apply", none, "--prune", "--yes"));
-        var left = Done(await node.RunAsync("export", "--only", "topics,groups,users,rules,quotas,schemas,connectors,sql")).Output;
+        AssertSuccess(await node.RunAsync("apply", none, "--prune", "--yes"));
+        var left = AssertSuccess(await node.RunAsync("export", "--only", "topics,groups,users,rules,quotas,schemas,connectors,sql")).Output;
         Assert.Matches(@"^users:\n  root:\n(    .*\n)+\z", left);
-        Assert.Superset(new HashSet<string> { "_schemas", "connect-configs" }, (await TopicsAsync()).ToHashSet());
+        Assert.Superset(new HashSet<string> { "_schemas", "connect-configs" }, (await ListTopicsAsync()).ToHashSet());
     }
 
     [Fact]
     public async Task Pruning_spares_the_processing_log_and_the_topics_of_workers_under_other_names()
     {
         await using var broker = await MilenaTestBroker.StartAsync();
-        Done(await Run.OfAsync(["apply", "--server", broker.BootstrapServers, node.Write("""
+        AssertSuccess(await Run.OfAsync(["apply", "--server", broker.BootstrapServers, node.Write("""
             topics:
               docker-connect-configs: &compacted {settings: {cleanup.policy: compact}}
               docker-connect-offsets: *compacted
@@ -194,7 +194,7 @@ public sealed class ResourceCommandTests(WholeNode node)
             """)]));
         Assert.Equal(
             ["- topic lamp-config", "- topic lamp-offset", "- topic lamp-status"],
-            Done(await Run.OfAsync(["plan", node.Write("topics: {}"), "--prune", "--server", broker.BootstrapServers])).Lines
+            AssertSuccess(await Run.OfAsync(["plan", node.Write("topics: {}"), "--prune", "--server", broker.BootstrapServers])).Lines
                 .Where(line => line[0] == '-'));
     }
 
@@ -203,7 +203,7 @@ public sealed class ResourceCommandTests(WholeNode node)
     {
         string[] used = ["used-clicks", "used-KAFKA_TOPIC", "used-JOINED", "used-typed", "used-input-1", "used-db.orders", "used-hooks", "used-sign"];
         var unused = node.Write($"topics: {{{string.Join(", ", used.Append("unused").Select(topic => $"{topic}: {{}}"))}}}");
-        Done(await node.RunAsync("apply", unused));
+        AssertSuccess(await node.RunAsync("apply", unused));
         var text = $$"""
             topics: {}
             connectors:
@@ -226,7 +226,7 @@ public sealed class ResourceCommandTests(WholeNode node)
               CREATE STREAM joined AS SELECT * FROM clicks;
             """;
         await AssertSparedAsync(text);
-        Done(await node.RunAsync("apply", node.Write(text), "--yes"));
+        AssertSuccess(await node.RunAsync("apply", node.Write(text), "--yes"));
         await AssertSparedAsync(text);
         // A SET alone replaces no query, so the streams keep their topics.
         await AssertSparedAsync(text.Replace("= 'used-';", "= 'else-';", StringComparison.Ordinal));
@@ -234,11 +234,11 @@ public sealed class ResourceCommandTests(WholeNode node)
         var unreadable = await node.RunAsync("plan", node.Write($"{text}\n  CREATE STREAM future WITH FUTURE SYNTAX;"), "--prune", "--unchecked-sql");
         Assert.Equal(ExitCodes.Failure, unreadable.ExitCode);
         Assert.Contains("only the server can tell the topic of FUTURE", unreadable.Errors, StringComparison.Ordinal);
-        Done(await node.RunAsync("apply", node.Write("{topics: {}, connectors: {}, sql: []}"), "--prune", "--yes"));
+        AssertSuccess(await node.RunAsync("apply", node.Write("{topics: {}, connectors: {}, sql: []}"), "--prune", "--yes"));
 
         async Task AssertSparedAsync(string file)
         {
-            var deleted = Done(await node.RunAsync("plan", node.Write(file), "--prune")).Lines.ToList();
+            var deleted = AssertSuccess(await node.RunAsync("plan", node.Write(file), "--prune")).Lines.ToList();
             Assert.Contains("- topic unused", deleted);
             Assert.DoesNotContain(deleted, line => line.StartsWith("- topic used", StringComparison.Ordinal));
         }
@@ -252,7 +252,7 @@ public sealed class ResourceCommandTests(WholeNode node)
     {
         string[] subjects = ["named-value", "named-shop.Order", ":.eu:named-value", "named-old-value", "shop.Order"];
         var schemas = subjects.Select(subject => $$"""'{{subject}}': {schema: '"int"'}""");
-        Done(await node.RunAsync("apply", node.Write($"schemas: {{{string.Join(", ", schemas)}}}")));
+        AssertSuccess(await node.RunAsync("apply", node.Write($"schemas: {{{string.Join(", ", schemas)}}}")));
 
         var plan = await node.RunAsync("plan", "--prune", node.Write($$"""
             schemas: {}
@@ -266,8 +266,8 @@ public sealed class ResourceCommandTests(WholeNode node)
                   value.converter.value.subject.name.strategy: io.confluent.kafka.serializers.subject.{{strategy}}
             """));
 
-        Assert.Equal(prunesRecordNames ? subjects[3..] : subjects[3..4], subjects.Where(name => Done(plan).Lines.Contains($"- subject {name}")));
-        Done(await node.RunAsync("apply", node.Write("schemas: {}"), "--prune", "--yes"));
+        Assert.Equal(prunesRecordNames ? subjects[3..] : subjects[3..4], subjects.Where(name => AssertSuccess(plan).Lines.Contains($"- subject {name}")));
+        AssertSuccess(await node.RunAsync("apply", node.Write("schemas: {}"), "--prune", "--yes"));
     }
 
     /// <remarks>Milena's workers always track topics, so a mock stands for Apache Kafka's.</remarks>
@@ -285,7 +285,7 @@ public sealed class ResourceCommandTests(WholeNode node)
     public async Task No_topic_is_pruned_while_those_of_a_connector_are_unknown(string before, string after, string? active, string? reason)
     {
         const string Status = """{"name": "c", "type": "source", "connector": {"state": "RUNNING", "worker_id": "w"}, "tasks": []}""";
-        Done(await node.RunAsync("apply", node.Write("topics: {spare: {}}")));
+        AssertSuccess(await node.RunAsync("apply", node.Write("topics: {spare: {}}")));
         await using var worker = await MockHttpServer.StartAsync(context =>
         {
             var path = context.Request.Path.Value!;
@@ -306,7 +306,7 @@ public sealed class ResourceCommandTests(WholeNode node)
         Assert.Equal(reason is null, plan.Lines.Contains("- topic spare"));
         Assert.Equal(reason is null ? ExitCodes.Success : ExitCodes.Failure, plan.ExitCode);
         Assert.Contains(reason ?? "", plan.Errors, StringComparison.Ordinal);
-        Done(await node.RunAsync("apply", node.Write("topics: {}"), "--prune", "--yes"));
+        AssertSuccess(await node.RunAsync("apply", node.Write("topics: {}"), "--prune", "--yes"));
 
         static string Settings(string pairs) =>
             JsonSerializer.Serialize($"connector.class=Any {pairs}".Split(' ').ToDictionary(pair => pair.Split('=')[0], pair => pair.Split('=')[1]));
@@ -315,7 +315,7 @@ public sealed class ResourceCommandTests(WholeNode node)
     [Fact]
     public async Task A_query_of_the_processing_log_is_left_to_the_server()
     {
-        var plan = Done(await node.RunAsync("plan", node.Write("sql: CREATE STREAM failures AS SELECT logger FROM ksql_processing_log;")));
+        var plan = AssertSuccess(await node.RunAsync("plan", node.Write("sql: CREATE STREAM failures AS SELECT logger FROM ksql_processing_log;")));
         Assert.Contains("+ stream FAILURES", plan.Lines);
     }
 
@@ -336,9 +336,9 @@ public sealed class ResourceCommandTests(WholeNode node)
         Assert.Equal(
             ["update quota", "update connector", "update connector", "update stream"],
             plan.Lines.Select(line => JsonNode.Parse(line)!).Select(change => $"{change["action"]} {change["kind"]}"));
-        Assert.Contains("connection.password: (secret) -> (secret)", Done(await node.RunAsync("apply", edited)).Output, StringComparison.Ordinal);
-        Done(await node.RunAsync("plan", edited, "--exit-code"));
-        Assert.Contains("~ user shop", Done(await node.RunAsync("plan", edited, "--secrets")).Output, StringComparison.Ordinal);
+        Assert.Contains("connection.password: (secret) -> (secret)", AssertSuccess(await node.RunAsync("apply", edited)).Output, StringComparison.Ordinal);
+        AssertSuccess(await node.RunAsync("plan", edited, "--exit-code"));
+        Assert.Contains("~ user shop", AssertSuccess(await node.RunAsync("plan", edited, "--secrets")).Output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -352,17 +352,17 @@ public sealed class ResourceCommandTests(WholeNode node)
               CREATE STREAM everywhere (n INT) WITH (KAFKA_TOPIC='everywhere', FORMAT='JSON', PARTITIONS=1);
               INSERT INTO everywhere SELECT n FROM `west; 1` WHERE n > 1;
             """;
-        Done(await node.RunAsync("apply", node.Write(text)));
-        var restyled = Done(await node.RunAsync("plan", node.Write(text.Replace("SELECT n", "select /* all */ N", StringComparison.Ordinal))));
+        AssertSuccess(await node.RunAsync("apply", node.Write(text)));
+        var restyled = AssertSuccess(await node.RunAsync("plan", node.Write(text.Replace("SELECT n", "select /* all */ N", StringComparison.Ordinal))));
         Assert.Equal("Nothing would change.\n", restyled.Output);
         Assert.DoesNotContain("stays as it is", restyled.Errors, StringComparison.Ordinal);
-        Done(await node.RunAsync("plan", node.Write(Done(await node.RunAsync("export", "--only", "sql")).Output), "--prune", "--exit-code"));
+        AssertSuccess(await node.RunAsync("plan", node.Write(AssertSuccess(await node.RunAsync("export", "--only", "sql")).Output), "--prune", "--exit-code"));
 
         // Beside the old query, the edited one would write each record twice.
         var edited = node.Write(text.Replace("n > 1", "n > 2", StringComparison.Ordinal));
         Assert.Equal(ExitCodes.Failure, (await node.RunAsync("apply", edited)).ExitCode);
-        Done(await node.RunAsync("apply", edited, "--prune", "--yes"));
-        Assert.Equal("n > 2", Assert.Single(Regex.Matches(Done(await node.RunAsync("export", "--only", "sql")).Output, @"n > \d")).Value);
+        AssertSuccess(await node.RunAsync("apply", edited, "--prune", "--yes"));
+        Assert.Equal("n > 2", Assert.Single(Regex.Matches(AssertSuccess(await node.RunAsync("export", "--only", "sql")).Output, @"n > \d")).Value);
     }
 
     [Fact]
@@ -384,7 +384,7 @@ public sealed class ResourceCommandTests(WholeNode node)
     {
         var run = await Run.OfAsync(["apply", node.Write("schemas: {a: {schema: '\"int\"'}}"), "--server", node.Server]);
         Assert.Equal((ExitCodes.Usage, "milena: Name the schema registry of this cluster with --registry URL.\n"), (run.ExitCode, run.Errors));
-        Assert.Contains("'schemas' is left out", Done(await Run.OfAsync(["export", "--server", node.Server])).Errors, StringComparison.Ordinal);
+        Assert.Contains("'schemas' is left out", AssertSuccess(await Run.OfAsync(["export", "--server", node.Server])).Errors, StringComparison.Ordinal);
     }
 
     /// <returns>The path of the file.</returns>
@@ -396,21 +396,21 @@ public sealed class ResourceCommandTests(WholeNode node)
         Environment.SetEnvironmentVariable("SHOP_PASSWORD", Password);
         var sections = string.Concat(guide.Split("```yaml\n").Skip(1).Select(block => block.Split("```")[0]));
         var file = node.Write(sections.Replace("db:5432", node.Nowhere, StringComparison.Ordinal));
-        Done(await node.RunAsync("apply", file, "--yes"));
+        AssertSuccess(await node.RunAsync("apply", file, "--yes"));
         return file;
     }
 
     /// <summary>The versions of a subject that another test has deleted do not begin with 1.</summary>
-    private static string Unnumbered(string export) => Regex.Replace(export, @"version: \d+", "version");
+    private static string RemoveVersionNumbers(string export) => Regex.Replace(export, @"version: \d+", "version");
 
-    private static Run Done(Run run)
+    private static Run AssertSuccess(Run run)
     {
         Assert.True(run.ExitCode == ExitCodes.Success, $"Exit code {run.ExitCode}:\n{run.Output}{run.Errors}");
         Assert.DoesNotContain(Password, run.Output + run.Errors, StringComparison.Ordinal);
         return run;
     }
 
-    private async Task<List<string>> TopicsAsync()
+    private async Task<List<string>> ListTopicsAsync()
     {
         await using var client = MilenaClient.Connect(node.Server);
         return [.. (await client.Admin.ListTopicsAsync()).Select(topic => topic.Name)];

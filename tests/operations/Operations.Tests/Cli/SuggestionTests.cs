@@ -45,7 +45,7 @@ public sealed partial class SuggestionTests
     [InlineData("sql --output cvs", "csv")]
     [InlineData("completion bsah", "bash")]
     public async Task What_users_type_gets_the_right_suggestion(string line, string meant) =>
-        Assert.Contains($"Did you mean '{meant}'?", await ErrorOfAsync(line.Split(' ')), StringComparison.Ordinal);
+        Assert.Contains($"Did you mean '{meant}'?", await GetUsageErrorAsync(line.Split(' ')), StringComparison.Ordinal);
 
     [Theory]
     [InlineData("frobnicate", "Unknown command 'frobnicate'. Try")]
@@ -53,7 +53,7 @@ public sealed partial class SuggestionTests
     [InlineData("topic create a --config retention.ms=1", "For KEY=VALUE, use --set.")]
     [InlineData("topic list --pasword=secret", "Unknown option '--pasword'.")]
     public async Task Where_no_name_is_near_none_is_suggested(string line, string error) =>
-        Assert.Contains(error, await ErrorOfAsync(line.Split(' ')), StringComparison.Ordinal);
+        Assert.Contains(error, await GetUsageErrorAsync(line.Split(' ')), StringComparison.Ordinal);
 
     [Fact]
     public async Task A_typo_in_any_word_of_any_command_gets_a_suggestion()
@@ -65,12 +65,12 @@ public sealed partial class SuggestionTests
             for (var index = 0; index < words.Length; index++)
             {
                 var known = names.Select(name => name.ElementAtOrDefault(index)).OfType<string>().Append("help").ToList();
-                foreach (var typo in TyposOf(words[index], known))
+                foreach (var typo in GenerateTypos(words[index], known))
                 {
                     // A single word behind 'sql' is a host.
                     string[] argument = words is ["sql", _] && index == 1 ? ["argument"] : [];
                     string[] typed = [.. words[..index], typo, .. words[(index + 1)..], .. argument];
-                    Assert.Contains($"Did you mean 'milena {string.Join(' ', words)}'?", await ErrorOfAsync(typed), StringComparison.Ordinal);
+                    Assert.Contains($"Did you mean 'milena {string.Join(' ', words)}'?", await GetUsageErrorAsync(typed), StringComparison.Ordinal);
                 }
             }
         }
@@ -82,12 +82,12 @@ public sealed partial class SuggestionTests
         foreach (var (name, help) in Commands.Tree.Helps)
         {
             var options = OptionInHelp().Matches(help).Select(match => match.Groups[1].Value).Distinct().ToList();
-            var known = options.Concat(ClusterCommandOf(name)?.Options.SelectMany(option => option.Aliases) ?? []).ToList();
+            var known = options.Concat(FindClusterCommand(name)?.Options.SelectMany(option => option.Aliases) ?? []).ToList();
             foreach (var option in options)
             {
-                foreach (var typo in TyposOf(option, known))
+                foreach (var typo in GenerateTypos(option, known))
                 {
-                    Assert.Contains($"'{typo}'. Did you mean '{option}'?", await ErrorOfAsync([.. name.Split(' '), typo]), StringComparison.Ordinal);
+                    Assert.Contains($"'{typo}'. Did you mean '{option}'?", await GetUsageErrorAsync([.. name.Split(' '), typo]), StringComparison.Ordinal);
                 }
             }
         }
@@ -97,11 +97,11 @@ public sealed partial class SuggestionTests
     public void A_typo_in_any_value_that_the_parser_checks_gets_a_suggestion()
     {
         var cases =
-            from command in Commands.Tree.Helps.Select(help => ClusterCommandOf(help.Name)).OfType<ClusterCommand>()
+            from command in Commands.Tree.Helps.Select(help => FindClusterCommand(help.Name)).OfType<ClusterCommand>()
             from option in command.Options.Where(option => option.Validators.Count > 0)
             let values = option.GetCompletions(System.CommandLine.Completions.CompletionContext.Empty).Select(item => item.Label).ToList()
             from value in values
-            from typo in TyposOf(value, values)
+            from typo in GenerateTypos(value, values)
             select (Value: value, Errors: command.Parse([option.Name, typo]).Errors.Select(error => error.Message));
 
         Assert.NotEmpty(cases);
@@ -120,10 +120,10 @@ public sealed partial class SuggestionTests
         Assert.Equal("milena 1.2.3", output.ToString().TrimEnd());
     }
 
-    private static ClusterCommand? ClusterCommandOf(string name) =>
+    private static ClusterCommand? FindClusterCommand(string name) =>
         CommandTree.GroupOf(name.Split(' ')[0])?.Parse(name, CommandTree.Parsing).CommandResult.Command as ClusterCommand;
 
-    private static async Task<string> ErrorOfAsync(string[] arguments)
+    private static async Task<string> GetUsageErrorAsync(string[] arguments)
     {
         using var errors = new StringWriter();
         Assert.Equal(ExitCodes.Usage, await Commands.RunAsync(arguments, new Terminal(TextWriter.Null, errors)));
@@ -131,7 +131,7 @@ public sealed partial class SuggestionTests
     }
 
     /// <summary>Leaves out those that are as near to another name, and those of two letters, which are near to anything.</summary>
-    private IEnumerable<string> TyposOf(string name, List<string> known) =>
+    private IEnumerable<string> GenerateTypos(string name, List<string> known) =>
         Enumerable.Range(0, name.Trim('-').Length > 2 ? Rounds : 0).Select(_ => Typos.Of(name, _random)).Where(typo =>
             !typo.Equals(name, StringComparison.OrdinalIgnoreCase) && !known.Exists(other => other != name && Typos.AreNear(typo, other)));
 

@@ -9,14 +9,14 @@ public sealed class ClusterHistoryTests
 
     private readonly SettableClock _time = new(DateTimeOffset.UnixEpoch);
     private long _end;
-    private int _looks;
+    private int _surveyCount;
 
     [Fact]
     public async Task Rates_are_those_since_an_earlier_look()
     {
-        await using var history = Begin();
-        await MaintainAsync(history, seconds: 0, written: 0);
-        var survey = await MaintainAsync(history, seconds: 20, written: 100);
+        await using var history = CreateHistory();
+        await AdvanceAndSurveyAsync(history, seconds: 0, written: 0);
+        var survey = await AdvanceAndSurveyAsync(history, seconds: 20, written: 100);
         Assert.Equal(5, Assert.Single(survey.Topics).RecordsPerSecond);
         Assert.Equal(50, survey.BytesPerSecond);
     }
@@ -24,38 +24,38 @@ public sealed class ClusterHistoryTests
     [Fact]
     public async Task A_short_time_between_two_looks_does_not_make_a_rate()
     {
-        await using var history = Begin();
-        await MaintainAsync(history, seconds: 0, written: 0);
-        await MaintainAsync(history, seconds: 20, written: 100);
-        var survey = await MaintainAsync(history, seconds: 5, written: 100);
+        await using var history = CreateHistory();
+        await AdvanceAndSurveyAsync(history, seconds: 0, written: 0);
+        await AdvanceAndSurveyAsync(history, seconds: 20, written: 100);
+        var survey = await AdvanceAndSurveyAsync(history, seconds: 5, written: 100);
         Assert.Equal(8, survey.RecordsPerSecond);
     }
 
     [Fact]
     public async Task A_response_is_given_again_until_it_is_old_or_something_has_changed()
     {
-        await using var history = Begin();
+        await using var history = CreateHistory();
         var first = await history.SurveyAsync();
         Assert.Same(first, await history.SurveyAsync());
         history.Changed();
         Assert.NotSame(first, await history.SurveyAsync());
-        Assert.Equal(2, Volatile.Read(ref _looks));
+        Assert.Equal(2, Volatile.Read(ref _surveyCount));
     }
 
     [Fact]
     public async Task The_last_hour_is_reported_in_equal_steps()
     {
-        await using var history = Begin();
-        await MaintainAsync(history, seconds: 0, written: 0);
+        await using var history = CreateHistory();
+        await AdvanceAndSurveyAsync(history, seconds: 0, written: 0);
         Assert.Empty(history.LastHour());
-        await MaintainAsync(history, seconds: 60, written: 600);
-        await MaintainAsync(history, seconds: 60, written: 1200);
+        await AdvanceAndSurveyAsync(history, seconds: 60, written: 600);
+        await AdvanceAndSurveyAsync(history, seconds: 60, written: 1200);
         Assert.Equal([10, 10, 20, 20], history.LastHour(steps: 4).Select(step => step.RecordsPerSecond));
 
         // What is older than an hour is forgotten.
         for (var minute = 0; minute < 60; minute++)
         {
-            await MaintainAsync(history, seconds: 60, written: 60);
+            await AdvanceAndSurveyAsync(history, seconds: 60, written: 60);
         }
 
         Assert.All(history.LastHour(), step => Assert.Equal(1, step.RecordsPerSecond, 9));
@@ -65,10 +65,10 @@ public sealed class ClusterHistoryTests
     public async Task A_topic_that_was_created_again_begins_without_a_rate()
     {
         var id = Id;
-        await using var history = new ClusterHistory((_, _) => Task.FromResult(Survey(id, 100)), _time);
+        await using var history = new ClusterHistory((_, _) => Task.FromResult(CreateSnapshot(id, 100)), _time);
         await history.SurveyAsync();
         id = Guid.Parse("22222222-2222-2222-2222-222222222222");
-        var survey = await MaintainAsync(history, seconds: 20, written: 0);
+        var survey = await AdvanceAndSurveyAsync(history, seconds: 20, written: 0);
         Assert.Null(Assert.Single(survey.Topics).RecordsPerSecond);
     }
 
@@ -77,18 +77,18 @@ public sealed class ClusterHistoryTests
     [InlineData(false)]
     public async Task A_look_before_the_topics_or_their_leaders_are_there_makes_no_rate(bool hasTopic)
     {
-        ClusterSnapshot CreateFirstSnapshot() => hasTopic ? Survey(Id, -1) : Survey(Id, 0) with { Topics = [] };
+        ClusterSnapshot CreateFirstSnapshot() => hasTopic ? CreateSnapshot(Id, -1) : CreateSnapshot(Id, 0) with { Topics = [] };
 
         await using var history = new ClusterHistory(
-            (before, _) => Task.FromResult(before is null ? CreateFirstSnapshot() : Survey(Id, _end)),
+            (before, _) => Task.FromResult(before is null ? CreateFirstSnapshot() : CreateSnapshot(Id, _end)),
             _time);
         Assert.Null((await history.SurveyAsync()).RecordsPerSecond);
-        var survey = await MaintainAsync(history, seconds: 20, written: 1000);
+        var survey = await AdvanceAndSurveyAsync(history, seconds: 20, written: 1000);
         Assert.Null(survey.RecordsPerSecond);
         Assert.Null(Assert.Single(survey.Topics).RecordsPerSecond);
         Assert.Empty(history.LastHour());
 
-        Assert.Equal(50, (await MaintainAsync(history, seconds: 2, written: 100)).RecordsPerSecond);
+        Assert.Equal(50, (await AdvanceAndSurveyAsync(history, seconds: 2, written: 100)).RecordsPerSecond);
         Assert.All(history.LastHour(), step => Assert.Equal(50, step.RecordsPerSecond, 9));
     }
 
@@ -97,28 +97,28 @@ public sealed class ClusterHistoryTests
     [InlineData(1)]
     public async Task Surveys_and_rates_continue_when_the_wall_clock_is_set(int days)
     {
-        await using var history = Begin();
+        await using var history = CreateHistory();
         await history.SurveyAsync();
-        await MaintainAsync(history, seconds: 20, written: 1000);
+        await AdvanceAndSurveyAsync(history, seconds: 20, written: 1000);
 
         _time.StepWallClock(TimeSpan.FromDays(days));
         _time.Advance(TimeSpan.FromSeconds(20));
         _end += 1000;
 
         Assert.Equal(50, (await history.SurveyAsync()).RecordsPerSecond);
-        Assert.Equal(3, _looks);
+        Assert.Equal(3, _surveyCount);
         Assert.All(history.LastHour(), step => Assert.Equal(50, step.RecordsPerSecond, 9));
     }
 
-    private ClusterHistory Begin() => new(
+    private ClusterHistory CreateHistory() => new(
         (_, _) =>
         {
-            Interlocked.Increment(ref _looks);
-            return Task.FromResult(Survey(Id, Interlocked.Read(ref _end)));
+            Interlocked.Increment(ref _surveyCount);
+            return Task.FromResult(CreateSnapshot(Id, Interlocked.Read(ref _end)));
         },
         _time);
 
-    private Task<ClusterSnapshot> MaintainAsync(ClusterHistory history, int seconds, long written)
+    private Task<ClusterSnapshot> AdvanceAndSurveyAsync(ClusterHistory history, int seconds, long written)
     {
         _time.Advance(TimeSpan.FromSeconds(seconds));
         Interlocked.Add(ref _end, written);
@@ -126,7 +126,7 @@ public sealed class ClusterHistoryTests
         return history.SurveyAsync();
     }
 
-    private ClusterSnapshot Survey(Guid id, long end) => new(
+    private ClusterSnapshot CreateSnapshot(Guid id, long end) => new(
         _time.GetUtcNow(), "cluster", 1, [], [new TopicState("orders", id, false, 1, 0, 0) { Numbers = [new PartitionNumbers(1, 0, end, end * 10)] }],
         HasNumbers: true);
 }

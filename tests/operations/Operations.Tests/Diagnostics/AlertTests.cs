@@ -26,13 +26,13 @@ public sealed class AlertTests
     {
         Check(0, Away);
         _clock.StepWallClock(TimeSpan.FromHours(hours));
-        Assert.Empty(Unreported(9));
-        Tell(10, since: 0, until: null);
+        Assert.Empty(GetUnreportedAt(9));
+        AssertAndReportAlert(10, since: 0, until: null);
 
         Check(20, Healthy);
         _clock.StepWallClock(TimeSpan.FromHours(hours));
-        Assert.Empty(Unreported(29));
-        Assert.Single(Unreported(30));
+        Assert.Empty(GetUnreportedAt(29));
+        Assert.Single(GetUnreportedAt(30));
     }
 
     [Fact]
@@ -40,19 +40,19 @@ public sealed class AlertTests
     {
         Check(0, Away);
         Assert.Equal("SilentBrokers 2", Assert.Single(_tracker.Present).Id);
-        Assert.Empty(Unreported(9));
+        Assert.Empty(GetUnreportedAt(9));
         Check(10, Away);
         // The receiver does not take it: it is still there a second later.
-        Assert.Single(Unreported(10));
-        Tell(11, since: 0, until: null);
+        Assert.Single(GetUnreportedAt(10));
+        AssertAndReportAlert(11, since: 0, until: null);
 
         Check(20, Healthy);
         Assert.Empty(_tracker.Present);
-        Assert.Empty(Unreported(29));
-        Tell(30, since: 0, until: 20);
+        Assert.Empty(GetUnreportedAt(29));
+        AssertAndReportAlert(30, since: 0, until: 20);
 
         Check(40, Away);
-        Tell(50, since: 40, until: null);
+        AssertAndReportAlert(50, since: 40, until: null);
     }
 
     [Fact]
@@ -71,11 +71,11 @@ public sealed class AlertTests
         Check(0, Away);
         Check(5, Healthy);
         Check(6, Away);
-        Assert.Empty(Unreported(15));
-        Tell(16, since: 6, until: null);
+        Assert.Empty(GetUnreportedAt(15));
+        AssertAndReportAlert(16, since: 6, until: null);
         Check(20, Healthy);
         Check(25, Away);
-        Assert.Empty(Unreported(100));
+        Assert.Empty(GetUnreportedAt(100));
         Assert.Equal(Start.AddSeconds(6), Assert.Single(_tracker.Present).Since);
     }
 
@@ -83,11 +83,11 @@ public sealed class AlertTests
     public void Are_reported_again_when_they_become_serious()
     {
         Check(0, Certificate(days: 13));
-        Tell(10, since: 0, until: null);
+        AssertAndReportAlert(10, since: 0, until: null);
         Check(20, Certificate(days: 0.5));
-        Tell(20, since: 0, until: null);
+        AssertAndReportAlert(20, since: 0, until: null);
         Check(30, Certificate(days: 13));
-        Assert.Empty(Unreported(100));
+        Assert.Empty(GetUnreportedAt(100));
 
         static Facts Certificate(double days) =>
             new() { At = Start, Brokers = [new(1) { Report = new() { Certificates = [new("SSL", Start.AddDays(days))] } }] };
@@ -117,11 +117,11 @@ public sealed class AlertTests
     public void That_end_while_their_start_is_sent_are_reported_to_have_passed()
     {
         Check(0, Away);
-        var sending = Assert.Single(Unreported(10));
+        var sending = Assert.Single(GetUnreportedAt(10));
         Check(11, Healthy);
         _tracker.MarkReported(sending);
         Check(12, Healthy);
-        Tell(22, since: 0, until: 12);
+        AssertAndReportAlert(22, since: 0, until: 12);
     }
 
     [Fact]
@@ -173,17 +173,17 @@ public sealed class AlertTests
         _tracker.Enter(facts);
     }
 
-    private IReadOnlyList<Alert> Unreported(int second)
+    private IReadOnlyList<Alert> GetUnreportedAt(int second)
     {
         _clock.AdjustTime(Start.AddSeconds(second));
         return _tracker.Unreported();
     }
 
-    private void Tell(int second, int since, int? until)
+    private void AssertAndReportAlert(int second, int since, int? until)
     {
-        var alert = Assert.Single(Unreported(second));
+        var alert = Assert.Single(GetUnreportedAt(second));
         Assert.Equal((Start.AddSeconds(since), until is { } end ? Start.AddSeconds(end) : null), (alert.Since, alert.Until));
         _tracker.MarkReported(alert);
-        Assert.Empty(Unreported(second + 100));
+        Assert.Empty(GetUnreportedAt(second + 100));
     }
 }

@@ -27,24 +27,24 @@ public sealed class CheckTests
     [Fact]
     public void Health()
     {
-        Finds<LeaderlessPartitions>(Danger.Serious, "t-0", Topics(Topic(leader: null)), Topics(Topic()));
-        Finds<MissingReplicas>(Danger.Warning, "t-0", Topics(Topic(inSync: [1, 2], settings: ("min.insync.replicas", "2"))), Topics(Topic()));
-        Finds<MissingReplicas>(
+        AssertFinding<LeaderlessPartitions>(Danger.Serious, "t-0", Topics(Topic(leader: null)), Topics(Topic()));
+        AssertFinding<MissingReplicas>(Danger.Warning, "t-0", Topics(Topic(inSync: [1, 2], settings: ("min.insync.replicas", "2"))), Topics(Topic()));
+        AssertFinding<MissingReplicas>(
             Danger.Serious,
             "refuse records: t-0",
             Topics(Topic(inSync: [1], settings: ("min.insync.replicas", "2"))),
             Topics(Topic(leader: null, inSync: [])));
-        Finds<SilentBrokers>(Danger.Serious, "Broker 2", Brokers(new(1), new(2, IsFenced: true)), Brokers(Three));
-        Finds<SilentBrokers>(Danger.Warning, "1 does not respond to clients", Brokers(new BrokerFacts(1) { IsSilent = true }), Brokers(Three));
-        Finds<MissingReports>(Danger.Notice, "not looked at", Brokers(Three), Brokers(new(1) { Report = new() }, new(2)));
-        Finds<SilentCluster>(Danger.Serious, "out of date: silence", new Facts { Problem = "silence" }, new Facts { GroupsProblem = "silence" });
-        Finds<FailedDirectories>(Danger.Serious, "/b of broker 1", Brokers(In(new("/a"), new("/b", HasFailed: true))), Brokers(In(new("/a"))));
-        Finds<QuorumWithoutLeader>(Danger.Serious, "no leader", new Facts { QuorumLeader = -1 }, new Facts { QuorumLeader = 1 });
-        Finds<SilentTier>(Danger.Warning, "used: t.", new Facts { WithoutTier = ["t"] }, Topics(Topic()));
-        Finds<LeftRecords>(Danger.Warning, "file:///old", Brokers(new(1) { LeftTierStore = "file:///old" }, new(2)), Brokers(Three));
-        Finds<AbandonedGroups>(Danger.Notice, "g (lag 5)", Group(members: 0, read: 5), Group(members: 1, read: 5));
-        Finds<AbandonedGroups>(Danger.Notice, "g (lag 1)", Group(members: 0, read: 9), Group(members: 0, read: 10));
-        Finds<MixedVersions>(
+        AssertFinding<SilentBrokers>(Danger.Serious, "Broker 2", Brokers(new(1), new(2, IsFenced: true)), Brokers(Three));
+        AssertFinding<SilentBrokers>(Danger.Warning, "1 does not respond to clients", Brokers(new BrokerFacts(1) { IsSilent = true }), Brokers(Three));
+        AssertFinding<MissingReports>(Danger.Notice, "not looked at", Brokers(Three), Brokers(new(1) { Report = new() }, new(2)));
+        AssertFinding<SilentCluster>(Danger.Serious, "out of date: silence", new Facts { Problem = "silence" }, new Facts { GroupsProblem = "silence" });
+        AssertFinding<FailedDirectories>(Danger.Serious, "/b of broker 1", Brokers(BrokerWithDirectories(new("/a"), new("/b", HasFailed: true))), Brokers(BrokerWithDirectories(new("/a"))));
+        AssertFinding<QuorumWithoutLeader>(Danger.Serious, "no leader", new Facts { QuorumLeader = -1 }, new Facts { QuorumLeader = 1 });
+        AssertFinding<SilentTier>(Danger.Warning, "used: t.", new Facts { WithoutTier = ["t"] }, Topics(Topic()));
+        AssertFinding<LeftRecords>(Danger.Warning, "file:///old", Brokers(new(1) { LeftTierStore = "file:///old" }, new(2)), Brokers(Three));
+        AssertFinding<AbandonedGroups>(Danger.Notice, "g (lag 5)", Group(members: 0, read: 5), Group(members: 1, read: 5));
+        AssertFinding<AbandonedGroups>(Danger.Notice, "g (lag 1)", Group(members: 0, read: 9), Group(members: 0, read: 10));
+        AssertFinding<MixedVersions>(
             Danger.Warning,
             "1, 3 differ from 2",
             Brokers(new(1, Versions: "a"), new(2, Versions: "b"), new(3, Versions: "a")),
@@ -54,21 +54,21 @@ public sealed class CheckTests
     [Fact]
     public void Work()
     {
-        Finds<FailedConnectors>(Danger.Serious, "shop has failed", Connector(Condition.Failed), Connector(Condition.Running));
-        Finds<FailedConnectors>(
+        AssertFinding<FailedConnectors>(Danger.Serious, "shop has failed", Connector(Condition.Failed), Connector(Condition.Running));
+        AssertFinding<FailedConnectors>(
             Danger.Serious, "is retrying since 1970-01-01 14:02 UTC: it is away.", Connector(Condition.Retrying), Connector(Condition.Paused));
-        Finds<FailedConnectors>(Danger.Warning, "does not run yet", Connector(Condition.Unassigned), Connector(Condition.Stopped));
-        Finds<FailedQueries>(Danger.Serious, "Q1 has failed.", Query(Condition.Failed), Query(Condition.Running));
-        Finds<DroppedRecords>(Danger.Warning, "Q1 has dropped 11 of 1000 records", Dropping(11), Dropping(10));
-        Finds<DroppedRecords>(Danger.Serious, "The last: field N: it is bad.", Dropping(101), Dropping(0));
-        Finds<ExpiringCertificates>(Danger.Warning, "SSL of broker 1 expires on 1970-01-04 12:00 UTC", Certificate(3.5), Certificate(14));
-        Finds<ExpiringCertificates>(Danger.Serious, "has expired", Certificate(-1), Certificate(20));
+        AssertFinding<FailedConnectors>(Danger.Warning, "does not run yet", Connector(Condition.Unassigned), Connector(Condition.Stopped));
+        AssertFinding<FailedQueries>(Danger.Serious, "Q1 has failed.", Query(Condition.Failed), Query(Condition.Running));
+        AssertFinding<DroppedRecords>(Danger.Warning, "Q1 has dropped 11 of 1000 records", QueryWithDrops(11), QueryWithDrops(10));
+        AssertFinding<DroppedRecords>(Danger.Serious, "The last: field N: it is bad.", QueryWithDrops(101), QueryWithDrops(0));
+        AssertFinding<ExpiringCertificates>(Danger.Warning, "SSL of broker 1 expires on 1970-01-04 12:00 UTC", Certificate(3.5), Certificate(14));
+        AssertFinding<ExpiringCertificates>(Danger.Serious, "has expired", Certificate(-1), Certificate(20));
         var late = Group(members: 1, read: 5);
-        Finds<LateGroups>(Danger.Warning, "g has a lag of more than 4", late with { Limits = new(4, null) }, late with { Limits = new(5, null) });
-        Finds<LateGroups>(Danger.Warning, "beyond the end of t-0", Group(members: 1, read: 11), Group(members: 1, read: 10));
-        Finds<LateGroups>(Danger.Warning, "has missed records of t-0", Beginning(at: 7), Beginning(at: 6));
+        AssertFinding<LateGroups>(Danger.Warning, "g has a lag of more than 4", late with { Limits = new(4, null) }, late with { Limits = new(5, null) });
+        AssertFinding<LateGroups>(Danger.Warning, "beyond the end of t-0", Group(members: 1, read: 11), Group(members: 1, read: 10));
+        AssertFinding<LateGroups>(Danger.Warning, "has missed records of t-0", Beginning(at: 7), Beginning(at: 6));
         Facts Beginning(long at) => late with { Starts = new Dictionary<TopicPartition, long> { [new("t", 0)] = at } };
-        Finds<LateGroups>(Danger.Warning, "more than 15 minutes", late with { At = Start.AddMinutes(16) }, late with { At = Start.AddMinutes(15) });
+        AssertFinding<LateGroups>(Danger.Warning, "more than 15 minutes", late with { At = Start.AddMinutes(16) }, late with { At = Start.AddMinutes(15) });
     }
 
     [Theory]
@@ -131,17 +131,17 @@ public sealed class CheckTests
     public void Settings()
     {
         var single = Topics(Topic(replicas: [1]));
-        Finds<SingleCopies>(Danger.Warning, "t.", single with { Brokers = Three }, single with { Brokers = Three[..2] });
-        Finds<NoBrokerToSpare>(
+        AssertFinding<SingleCopies>(Danger.Warning, "t.", single with { Brokers = Three }, single with { Brokers = Three[..2] });
+        AssertFinding<NoBrokerToSpare>(
             Danger.Warning, "t.", Topics(Topic(settings: ("min.insync.replicas", "3"))), Topics(Topic(settings: ("min.insync.replicas", "2"))));
-        Finds<UncleanElections>(
+        AssertFinding<UncleanElections>(
             Danger.Warning,
             "t.",
             Topics(Topic(settings: ("unclean.leader.election.enable", "true"))),
             Topics(Topic(settings: ("unclean.leader.election.enable", "false"))));
         var creates = ("auto.create.topics.enable", "true");
         var rules = ("authorizer.class.name", "Standard");
-        Finds<AutomaticTopics>(Danger.Notice, "has ACLs", Brokers(With(creates, rules)), Brokers(With(creates)));
+        AssertFinding<AutomaticTopics>(Danger.Notice, "has ACLs", Brokers(BrokerWithSettings(creates, rules)), Brokers(BrokerWithSettings(creates)));
     }
 
     [Theory]
@@ -155,7 +155,7 @@ public sealed class CheckTests
     public void Listeners(string listener, string map, bool isOpen)
     {
         var found = new OpenListeners()
-            .Check(Brokers(With(("listeners", $"SASL_SSL://0.0.0.0:1,{listener}"), ("listener.security.protocol.map", map)))).ToList();
+            .Check(Brokers(BrokerWithSettings(("listeners", $"SASL_SSL://0.0.0.0:1,{listener}"), ("listener.security.protocol.map", map)))).ToList();
         Assert.Equal(
             isOpen ? [$"The listener {listener} of broker 1 is open to other machines and has no authentication."] : [],
             found.Select(finding => finding.Problem));
@@ -164,35 +164,35 @@ public sealed class CheckTests
     [Fact]
     public void Machines()
     {
-        Finds<OpenFiles>(Danger.Serious, "1024", Machine(new(OpenFiles: 1024)), Machine(new(OpenFiles: 1 << 20)));
-        Finds<OpenFiles>(Danger.Warning, "65536", Machine(new(OpenFiles: 65536)), Machine(new()));
-        Finds<FreeMemory>(Danger.Warning, "5", Machine(new(MemoryBytes: 100, AvailableBytes: 5)), Machine(new(MemoryBytes: 100, AvailableBytes: 50)));
-        Finds<HugePages>(Danger.Notice, "huge pages", Machine(new(HugePages: "always")), Machine(new(HugePages: "madvise")));
-        Finds<FileSystems>(
+        AssertFinding<OpenFiles>(Danger.Serious, "1024", Machine(new(OpenFiles: 1024)), Machine(new(OpenFiles: 1 << 20)));
+        AssertFinding<OpenFiles>(Danger.Warning, "65536", Machine(new(OpenFiles: 65536)), Machine(new()));
+        AssertFinding<FreeMemory>(Danger.Warning, "5", Machine(new(MemoryBytes: 100, AvailableBytes: 5)), Machine(new(MemoryBytes: 100, AvailableBytes: 50)));
+        AssertFinding<HugePages>(Danger.Notice, "huge pages", Machine(new(HugePages: "always")), Machine(new(HugePages: "madvise")));
+        AssertFinding<FileSystems>(
             Danger.Serious,
             "/data lies in memory",
             Machine(new(Data: new("/data", "tmpfs", 100, 50))),
             Machine(new(Data: new("/data", "ext4", 100, 50))));
-        Finds<FullDisks>(
+        AssertFinding<FullDisks>(
             Danger.Serious, "/data", Machine(new(Data: new("/data", "ext4", 100, 4))), Machine(new(Data: new("/data", "ext4", 100, 50))));
-        Finds<FullDisks>(
-            Danger.Warning, "/a of broker 1", Brokers(In(new("/a", false, 100, 10))), Brokers(In(new("/a", false, 100, 50, GrowthPerHour: 0.1))));
-        Finds<RefusedRecords>(
+        AssertFinding<FullDisks>(
+            Danger.Warning, "/a of broker 1", Brokers(BrokerWithDirectories(new("/a", false, 100, 10))), Brokers(BrokerWithDirectories(new("/a", false, 100, 50, GrowthPerHour: 0.1))));
+        AssertFinding<RefusedRecords>(
             Danger.Serious,
             "/a: its disk has 9 MiB",
-            Brokers(In(new("/a", FreeBytes: 9 << 20, ReservedBytes: 10 << 20))),
-            Brokers(In(new("/a", FreeBytes: 10 << 20, ReservedBytes: 10 << 20), new("/b", FreeBytes: 0))));
-        Finds<FullDisks>(Danger.Serious, "lasts 5 hours", Brokers(In(new("/a", false, 100, 50, GrowthPerHour: 10))), Brokers(In(new("/a"))));
+            Brokers(BrokerWithDirectories(new("/a", FreeBytes: 9 << 20, ReservedBytes: 10 << 20))),
+            Brokers(BrokerWithDirectories(new("/a", FreeBytes: 10 << 20, ReservedBytes: 10 << 20), new("/b", FreeBytes: 0))));
+        AssertFinding<FullDisks>(Danger.Serious, "lasts 5 hours", Brokers(BrokerWithDirectories(new("/a", false, 100, 50, GrowthPerHour: 10))), Brokers(BrokerWithDirectories(new("/a"))));
     }
 
     [Fact]
     public void Damaged_records_are_named_with_their_partition_and_offsets()
     {
-        static Facts With(params DamageFacts[] damage) => Brokers(In(new("/a")) with { Report = new NodeReport { Damage = damage } });
+        static Facts With(params DamageFacts[] damage) => Brokers(BrokerWithDirectories(new("/a")) with { Report = new NodeReport { Damage = damage } });
         var damage = new DamageFacts("orders-0", 5, 8, "a batch with a wrong CRC", IsLost: false, HasOtherReplicas: true);
-        Finds<DamagedRecords>(Danger.Warning, "cannot read the records of orders-0 at offsets 5 to 7", With(damage), With());
-        Finds<DamagedRecords>(Danger.Serious, "orders-0 at offsets 5 to 7", With(damage with { HasOtherReplicas = false }), With());
-        Finds<DamagedRecords>(Danger.Serious, "has lost the records", With(damage with { IsLost = true }), With());
+        AssertFinding<DamagedRecords>(Danger.Warning, "cannot read the records of orders-0 at offsets 5 to 7", With(damage), With());
+        AssertFinding<DamagedRecords>(Danger.Serious, "orders-0 at offsets 5 to 7", With(damage with { HasOtherReplicas = false }), With());
+        AssertFinding<DamagedRecords>(Danger.Serious, "has lost the records", With(damage with { IsLost = true }), With());
         var facts = With(damage);
         var both = facts with { Brokers = [facts.Brokers[0], facts.Brokers[0] with { Id = 99 }] };
         Assert.Equal([Danger.Serious, Danger.Serious], new DamagedRecords().Check(both).Select(finding => finding.Danger));
@@ -213,7 +213,7 @@ public sealed class CheckTests
         Assert.StartsWith(remedy, Assert.Single(new DroppedRecords().Check(facts)).Remedy, StringComparison.Ordinal);
     }
 
-    private static void Finds<T>(Danger danger, string words, Facts bad, Facts good)
+    private static void AssertFinding<T>(Danger danger, string words, Facts bad, Facts good)
         where T : ICheck, new()
     {
         var finding = Assert.Single(new T().Check(bad));
@@ -228,10 +228,10 @@ public sealed class CheckTests
 
     private static Facts Topics(TopicFacts topic) => new() { Topics = [topic] };
 
-    private static BrokerFacts In(DirectoryFacts first, DirectoryFacts? second = null) =>
+    private static BrokerFacts BrokerWithDirectories(DirectoryFacts first, DirectoryFacts? second = null) =>
         new(1) { Directories = second is null ? [first] : [first, second] };
 
-    private static BrokerFacts With(params (string Name, string Value)[] settings) =>
+    private static BrokerFacts BrokerWithSettings(params (string Name, string Value)[] settings) =>
         new(1) { Settings = settings.ToDictionary(setting => setting.Name, setting => setting.Value) };
 
     private static Facts Certificate(double days) =>
@@ -242,7 +242,7 @@ public sealed class CheckTests
 
     private static Facts Query(Condition condition) => new() { Queries = new([new("Q1", condition, "g")]) };
 
-    private static Facts Dropping(long recent) =>
+    private static Facts QueryWithDrops(long recent) =>
         new() { Queries = new([new("Q1", Condition.Running) { Dropped = new(5000, recent, 1000, new("it is bad", "N")) }]) };
 
     private static Facts Group(int members, long read) =>

@@ -18,23 +18,23 @@ public sealed class ClusterHealthTests
     /// <summary>The states are those of broker 1, its directory, broker 2 and the topic.</summary>
     private static readonly (Facts Facts, string States)[] Faults =
     [
-        (With(First) with { QuorumLeader = -1 }, "no quorum; ok; no quorum; unknown"),
-        (With(First with { Report = new() { QuorumLeader = -1 } }), "no quorum; ok; unknown; unknown"),
-        (With(Silent), "silent; unknown; ok; unknown"),
-        (With(Silent) with { QuorumLeader = null }, "silent; unknown; unknown; unknown"),
-        (With(new(1, IsFenced: true), leader: 2, inSync: [2]), "silent; unknown; ok; 1 lack replicas"),
-        (With(First, inSync: [1]), "ok; ok; out of sync; 1 lack replicas"),
-        (With(First with { Directories = [new("/a", HasFailed: true)] }, leader: null),
+        (CreateFacts(First) with { QuorumLeader = -1 }, "no quorum; ok; no quorum; unknown"),
+        (CreateFacts(First with { Report = new() { QuorumLeader = -1 } }), "no quorum; ok; unknown; unknown"),
+        (CreateFacts(Silent), "silent; unknown; ok; unknown"),
+        (CreateFacts(Silent) with { QuorumLeader = null }, "silent; unknown; unknown; unknown"),
+        (CreateFacts(new(1, IsFenced: true), leader: 2, inSync: [2]), "silent; unknown; ok; 1 lack replicas"),
+        (CreateFacts(First, inSync: [1]), "ok; ok; out of sync; 1 lack replicas"),
+        (CreateFacts(First with { Directories = [new("/a", HasFailed: true)] }, leader: null),
             "failed directories; KafkaStorageError; ok; 1 without leader"),
-        (With(First with { Report = Report with { FullDirectories = ["/a"] } }), "disk full; disk full; ok; 1 disk full"),
-        (With(First with { Report = Report with { FullDirectories = ["/a"] } }, leader: 2), "disk full; disk full; ok; ok"),
-        (With(First with { Report = Report with { Damage = [new("my-topic-0", 0, 1, "", false, true)] } }), "damaged; damaged; ok; 1 damaged"),
+        (CreateFacts(First with { Report = Report with { FullDirectories = ["/a"] } }), "disk full; disk full; ok; 1 disk full"),
+        (CreateFacts(First with { Report = Report with { FullDirectories = ["/a"] } }, leader: 2), "disk full; disk full; ok; ok"),
+        (CreateFacts(First with { Report = Report with { Damage = [new("my-topic-0", 0, 1, "", false, true)] } }), "damaged; damaged; ok; 1 damaged"),
     ];
 
     [Fact]
     public void Each_fault_has_an_alert_and_shows_in_the_states_of_what_it_affects() => Assert.All(Faults, fault =>
     {
-        Assert.Equal(fault.States, StatesOf(fault.Facts));
+        Assert.Equal(fault.States, DescribeStates(fault.Facts));
         Assert.False(new ClusterHealth(fault.Facts).IsHealthy);
         Assert.NotEmpty(Checks.Health.SelectMany(check => check.Check(fault.Facts)));
     });
@@ -50,15 +50,15 @@ public sealed class ClusterHealthTests
     [Fact]
     public void What_was_not_read_is_unknown()
     {
-        Assert.Equal("unknown; unknown; unknown; unknown", StatesOf(new Facts()));
+        Assert.Equal("unknown; unknown; unknown; unknown", DescribeStates(new Facts()));
         Assert.False(new ClusterHealth(new Facts()).IsHealthy);
-        Assert.Equal("ok; unknown; ok; ok", StatesOf(With(First with { Report = null, AreDisksHidden = true })));
+        Assert.Equal("ok; unknown; ok; ok", DescribeStates(CreateFacts(First with { Report = null, AreDisksHidden = true })));
         Assert.Null(new GroupLag("g", [new(new("my-topic", 0), Committed: 5, End: null)]).KnownRecords);
     }
 
     [Fact]
     public void Brokers_that_respond_without_reports_or_a_quorum_to_show_are_healthy() =>
-        Assert.Equal("ok; ok; ok; ok", StatesOf(With(First) with { Brokers = [First with { Report = null }, new(2)], QuorumLeader = null }));
+        Assert.Equal("ok; ok; ok; ok", DescribeStates(CreateFacts(First) with { Brokers = [First with { Report = null }, new(2)], QuorumLeader = null }));
 
     [SkippableFact]
     public async Task Kafka_is_healthy_in_every_command()
@@ -75,14 +75,14 @@ public sealed class ClusterHealthTests
         Task<Run> RunAsync(string command) => Run.OfAsync([.. command.Split(' '), "--server", $"127.0.0.1:{kafka.Port}"]);
     }
 
-    private static string StatesOf(Facts facts)
+    private static string DescribeStates(Facts facts)
     {
         var health = new ClusterHealth(facts);
         return $"{HealthText.OfBroker(health.OfBroker(1))}; {HealthText.OfDirectory(health.OfDirectory(1, "/a"))}; "
             + $"{HealthText.OfBroker(health.OfBroker(2))}; {HealthText.OfTopic(health.OfTopic("my-topic"))}";
     }
 
-    private static Facts With(BrokerFacts first, int? leader = 1, int[]? inSync = null)
+    private static Facts CreateFacts(BrokerFacts first, int? leader = 1, int[]? inSync = null)
     {
         var topic = new TopicDescription("my-topic", default, false, [new(0, leader, 0, [1, 2], inSync ?? [1, 2], [], null)], null);
         return new() { QuorumLeader = 2, Brokers = [first, new(2) { Report = Report }], Topics = [new(topic, new Dictionary<string, string>())] };

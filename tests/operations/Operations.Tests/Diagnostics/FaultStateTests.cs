@@ -54,7 +54,7 @@ public sealed class FaultStateTests(ConsoleFixture browser) : IDisposable
         third.Kill();
         await views.UntilPrintedAsync("topic list single", "1 without leader");
         await views.AlertAsync("The query CSAS_FAILS_. has failed");
-        (await views.RunAsync($"{CommandIn(await views.AlertAsync("Broker 3 does not respond to the controller"))} --yes")).Succeeded();
+        (await views.RunAsync($"{ExtractCommand(await views.AlertAsync("Broker 3 does not respond to the controller"))} --yes")).Succeeded();
         await views.UntilPrintedAsync("status", @"brokers +2\nsilent brokers +-");
 
         Task StartAsync(params int[] ids) => Task.WhenAll(ids.Select(id => Task.Run(() => nodes[id - 1].Start(
@@ -82,7 +82,7 @@ public sealed class FaultStateTests(ConsoleFixture browser) : IDisposable
         }
 
         await client.Admin.AlterConfigAsync(ConfigResource.Broker(1), DiskReserve.Setting, $"{16 << 20}");
-        var fault = FaultOfAll("Broker 1 refuses records", "full directories +1:", "disk full");
+        var fault = CreatePatternsForAllScopes("Broker 1 refuses records", "full directories +1:", "disk full");
         await views.ShowAsync(fault);
         Assert.Equal(ExitCodes.Failure, (await views.RunAsync("status")).ExitCode);
 
@@ -90,7 +90,7 @@ public sealed class FaultStateTests(ConsoleFixture browser) : IDisposable
         await alerts.RaisedAsync<RefusedRecords>("milena topic empty");
         await alerts.RaisedAsync<FullDisks>("milena topic empty");
         var alert = await views.AlertAsync(fault[Scope.Alerts]);
-        var largest = (await views.RunAsync(CommandIn(alert))).Lines[1];
+        var largest = (await views.RunAsync(ExtractCommand(alert))).Lines[1];
         Assert.Matches("^orders .* 20 MiB$", largest);
         (await views.RunAsync($"{Regex.Match(alert, "'milena (.*) TOPIC'").Groups[1]} {largest.Split(' ')[0]} --yes")).Succeeded();
         await views.ShowRecoveryAsync(fault);
@@ -118,7 +118,7 @@ public sealed class FaultStateTests(ConsoleFixture browser) : IDisposable
         node.Start(Settings);
         Assert.Equal(ExitCodes.Failure, (await views.RunAsync("consume orders --from earliest")).ExitCode);
 
-        var fault = FaultOfAll("Broker 1 cannot read the records of orders-0", "damaged partitions +1", "damaged");
+        var fault = CreatePatternsForAllScopes("Broker 1 cannot read the records of orders-0", "damaged partitions +1", "damaged");
         await views.ShowAsync(fault);
         await using var alerts = new AlertWatch(node.Address);
         await alerts.RaisedAsync<DamagedRecords>("Stop the broker and put the segment's file back");
@@ -132,11 +132,11 @@ public sealed class FaultStateTests(ConsoleFixture browser) : IDisposable
 
     public void Dispose() => _disk.Delete(recursive: true);
 
-    private static Dictionary<Scope, string> FaultOfAll(string alert, string status, string state) =>
+    private static Dictionary<Scope, string> CreatePatternsForAllScopes(string alert, string status, string state) =>
         new() { [Scope.Alerts] = alert, [Scope.Status] = status, [Scope.Broker] = state, [Scope.Directory] = state, [Scope.Topic] = state };
 
     /// <summary>The command with which an alert's advice ends.</summary>
-    private static string CommandIn(string alert) => alert.Split(": milena ")[1];
+    private static string ExtractCommand(string alert) => alert.Split(": milena ")[1];
 
     /// <summary>Starts a query whose input is only on broker 3, and one that fails.</summary>
     private static async Task StartQueriesAsync(MilenaClient client, Uri server)

@@ -22,7 +22,7 @@ public sealed class MirrorDiagnosticsTests
     [Fact]
     public void A_source_that_is_away_is_one_finding_and_the_time_behind_grows()
     {
-        var facts = Of(Mirror([Topic("a", Away), Topic("b", Away)], Failed));
+        var facts = CreateFacts(Mirror([Topic("a", Away), Topic("b", Away)], Failed));
         var finding = Assert.Single(Checks.Check(facts));
         Assert.Equal((Danger.Serious, new Subject(SubjectKind.Mirror, "old")), (finding.Danger, finding.Subject));
         Assert.Equal("The mirror old gets no records from its source kafka:9092: No broker responds.", finding.Problem);
@@ -32,15 +32,15 @@ public sealed class MirrorDiagnosticsTests
     [Fact]
     public void Partitions_that_have_stopped_are_named() => Assert.Equal(
         "These partitions of the mirror old get no records: b-1. b-1: No broker responds.",
-        Assert.Single(Checks.Check(Of(Mirror([Topic("a", InStep), Topic("b", InStep, Away with { Partition = 1 })])))).Problem);
+        Assert.Single(Checks.Check(CreateFacts(Mirror([Topic("a", InStep), Topic("b", InStep, Away with { Partition = 1 })])))).Problem);
 
     [Fact]
     public void A_topic_is_late_by_the_limits_of_groups()
     {
         var behind = InStep with { EndOffset = 4, CaughtUpAgo = TimeSpan.FromMinutes(14) };
-        var facts = Of(Mirror([Topic("a", behind)]));
+        var facts = CreateFacts(Mirror([Topic("a", behind)]));
         Assert.Empty(Checks.Check(facts with { Limits = LagLimits.Default with { Records = 6 } }));
-        var firstCopy = Of(Mirror([Topic("a", behind with { CaughtUpAgo = null })]));
+        var firstCopy = CreateFacts(Mirror([Topic("a", behind with { CaughtUpAgo = null })]));
         Assert.Empty(Checks.Check(firstCopy));
         Facts[] late =
         [
@@ -56,33 +56,33 @@ public sealed class MirrorDiagnosticsTests
     {
         MirrorTopic[] switched = [Topic("a", InStep) with { State = MirrorState.Switched }];
         var note = new MirrorNote("a", "The source has writers.");
-        Assert.Empty(Checks.Check(Of(Mirror(switched, Good with { Kind = "back", Notes = [note] }))));
-        var finding = Assert.Single(Checks.Check(Of(Mirror(switched, Good with { Kind = "back", Notes = [note with { IsWarning = true }] }))));
+        Assert.Empty(Checks.Check(CreateFacts(Mirror(switched, Good with { Kind = "back", Notes = [note] }))));
+        var finding = Assert.Single(Checks.Check(CreateFacts(Mirror(switched, Good with { Kind = "back", Notes = [note with { IsWarning = true }] }))));
         Assert.Equal((Danger.Serious, "The mirror old warns of a: The source has writers."), (finding.Danger, finding.Problem));
     }
 
     [Fact]
     public void A_round_that_fails_is_a_warning_until_all_topics_are_switched()
     {
-        Assert.EndsWith("on groups: It refuses.", Assert.Single(Checks.Check(Of(Mirror([Topic("a", InStep)], Failed)))).Problem);
-        Assert.Empty(Checks.Check(Of(Mirror([Topic("a", InStep) with { State = MirrorState.Switched }], Failed))));
+        Assert.EndsWith("on groups: It refuses.", Assert.Single(Checks.Check(CreateFacts(Mirror([Topic("a", InStep)], Failed)))).Problem);
+        Assert.Empty(Checks.Check(CreateFacts(Mirror([Topic("a", InStep) with { State = MirrorState.Switched }], Failed))));
     }
 
     [Fact]
-    public void What_is_paused_raises_no_alert() => Assert.Empty(Checks.Check(Of(Mirror([Topic("a", Away) with { IsPaused = true }]))));
+    public void What_is_paused_raises_no_alert() => Assert.Empty(Checks.Check(CreateFacts(Mirror([Topic("a", Away) with { IsPaused = true }]))));
 
     [Fact]
     public void Brokers_that_do_not_report_resolve_nothing_and_matter_only_where_there_are_mirrors()
     {
         var silent = new Facts { Mirrors = new([], "silence") };
         Assert.Empty(Checks.Check(silent.Following(new Facts())));
-        Assert.Equal(["old stopped", "Mirrors"], Checks.Check(silent.Following(Of(Mirror([Topic("a", Away)])))).Select(finding => finding.About));
+        Assert.Equal(["old stopped", "Mirrors"], Checks.Check(silent.Following(CreateFacts(Mirror([Topic("a", Away)])))).Select(finding => finding.About));
     }
 
     [Fact]
     public void A_group_that_still_reads_at_the_source_is_neither_late_nor_abandoned()
     {
-        Facts With(MirrorState state, int members) => Of(Mirror([Topic("a", InStep) with { State = state }])) with
+        Facts With(MirrorState state, int members) => CreateFacts(Mirror([Topic("a", InStep) with { State = state }])) with
         {
             At = Start.AddHours(1),
             Groups = [new(members, new GroupLag("g", [new PartitionLag(new TopicPartition("a", 0), 1, 10, Start)]))],
@@ -106,7 +106,7 @@ public sealed class MirrorDiagnosticsTests
         Assert.Equal(("kafka:9092", Condition.Failed, null), (box.Source, box.Condition, box.Lag));
     }
 
-    private static Facts Of(MirrorStatus mirror) => new() { At = Start, Mirrors = new([mirror]) };
+    private static Facts CreateFacts(MirrorStatus mirror) => new() { At = Start, Mirrors = new([mirror]) };
 
     private static MirrorStatus Mirror(MirrorTopic[] topics, MirrorRound? round = null) => MirrorStatus.Of(
         new MirrorDescription("old", new Dictionary<string, string?> { ["bootstrap.servers"] = "kafka:9092" }, "id", false, topics, [round ?? Good]));

@@ -79,7 +79,7 @@ internal sealed partial class StateViews : IDisposable
         (await UntilPrintedAsync("doctor", pattern)).Lines.First(line => Regex.IsMatch(line, pattern));
 
     /// <summary>Waits until each view shows the pattern for its scope, and calls nothing healthy. Views of other scopes must be healthy.</summary>
-    public Task ShowAsync(Dictionary<Scope, string> fault, bool withPages = true) => AllAsync(
+    public Task ShowAsync(Dictionary<Scope, string> fault, bool withPages = true) => WaitForAllViewsAsync(
         (scope, text) => fault.TryGetValue(scope, out var pattern)
             ? Regex.IsMatch(text, pattern) && !Healthy().IsMatch(text)
             : Healthy().IsMatch(text),
@@ -89,7 +89,7 @@ internal sealed partial class StateViews : IDisposable
     public async Task ShowRecoveryAsync(Dictionary<Scope, string> fault)
     {
         (await UntilPrintedAsync("status", "healthy +yes")).Succeeded();
-        await AllAsync((scope, text) => !fault.TryGetValue(scope, out var pattern) || !Regex.IsMatch(text, pattern), TestProfile.IsNightly);
+        await WaitForAllViewsAsync((scope, text) => !fault.TryGetValue(scope, out var pattern) || !Regex.IsMatch(text, pattern), TestProfile.IsNightly);
     }
 
     public void Dispose() => _http.Dispose();
@@ -97,7 +97,7 @@ internal sealed partial class StateViews : IDisposable
     [GeneratedRegex(@"(?<=\s)(ok|healthy(?! +no))\b|Nothing is wrong")]
     private static partial Regex Healthy();
 
-    private Task AllAsync(Func<Scope, string, bool> isExpected, bool withPages)
+    private Task WaitForAllViewsAsync(Func<Scope, string, bool> isExpected, bool withPages)
     {
         var commands = Commands.Select(view =>
             UntilAsync(view.Name, view.Scope, async () => (await RunAsync($"{view.Name} {view.Arguments}")).Output));

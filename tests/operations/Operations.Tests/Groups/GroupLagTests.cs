@@ -21,8 +21,8 @@ public sealed class GroupLagTests(MilenaFixture milena) : IClassFixture<MilenaFi
         }
 
         // Two groups at different places of the same partitions; the third partition is empty.
-        await PlaceAsync("slow", ("waiting", 0, 1), ("waiting", 1, 5), ("waiting", 2, 0));
-        await PlaceAsync("slower", ("waiting", 0, 4), ("waiting", 1, 0));
+        await CommitOffsetsAsync("slow", ("waiting", 0, 1), ("waiting", 1, 5), ("waiting", 2, 0));
+        await CommitOffsetsAsync("slower", ("waiting", 0, 4), ("waiting", 1, 0));
         var lags = await Client.LagOfGroupsAsync(["slow", "slower"], withTimes: true);
         Assert.Equal((4, Noon.AddMinutes(2)), (lags["slow"].Records, lags["slow"].UnreadSince));
         Assert.Equal([4, 0, 0], lags["slow"].Partitions.Select(partition => partition.Records!.Value));
@@ -43,9 +43,9 @@ public sealed class GroupLagTests(MilenaFixture milena) : IClassFixture<MilenaFi
         }
 
         await Client.Producer.FlushAsync();
-        await PlaceAsync("most", ("greatest", 0, 0));
-        await PlaceAsync("more", ("greatest", 0, 1_000));
-        await PlaceAsync("none", ("greatest", 0, 5_000));
+        await CommitOffsetsAsync("most", ("greatest", 0, 0));
+        await CommitOffsetsAsync("more", ("greatest", 0, 1_000));
+        await CommitOffsetsAsync("none", ("greatest", 0, 5_000));
         var greatest = await Client.GreatestLagsAsync(2);
         Assert.Equal([("most", 5_000L), ("more", 4_000L)], greatest.Select(lag => (lag.Group, lag.Records)));
         Assert.All(greatest, lag => Assert.NotNull(lag.UnreadSince));
@@ -59,7 +59,7 @@ public sealed class GroupLagTests(MilenaFixture milena) : IClassFixture<MilenaFi
         for (var i = 0; i < 12; i++)
         {
             await Client.SendAsync("listed", "key", "value");
-            await PlaceAsync($"listed-{i:00}", ("listed", 0, i));
+            await CommitOffsetsAsync($"listed-{i:00}", ("listed", 0, i));
         }
 
         var byName = await Client.FindGroupsAsync(new GroupQuery { Text = "LISTED", Skip = 10, Take = 10 });
@@ -83,7 +83,7 @@ public sealed class GroupLagTests(MilenaFixture milena) : IClassFixture<MilenaFi
         Assert.Null(lag.Age(Noon));
     }
 
-    private async Task PlaceAsync(string group, params (string Topic, int Partition, long Offset)[] offsets) =>
+    private async Task CommitOffsetsAsync(string group, params (string Topic, int Partition, long Offset)[] offsets) =>
         (await Client.Admin.AlterGroupOffsetsAsync(group,
             offsets.ToDictionary(offset => new TopicPartition(offset.Topic, offset.Partition), offset => offset.Offset))).ThrowIfFailed();
 }

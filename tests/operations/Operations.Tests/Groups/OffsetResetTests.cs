@@ -15,25 +15,25 @@ public sealed class OffsetResetTests(MilenaFixture milena) : IClassFixture<Milen
     public async Task A_plan_tells_what_is_read_again_and_passed_over_and_then_does_so()
     {
         await FillAsync("replayed", partitions: 2, records: 10);
-        await PlaceAsync("replayers", ("replayed", 0, 9), ("replayed", 1, 2));
+        await CommitOffsetsAsync("replayers", ("replayed", 0, 9), ("replayed", 1, 2));
         var plan = await Client.PlanResetAsync("replayers", ResetTarget.At(Noon.AddMinutes(5)));
         Assert.Equal([(9L, 5L, 4L, 0L), (2, 5, 0, 3)], plan.Steps.Select(step => (step.From!.Value, step.To, step.ReadAgain, step.PassedOver)));
         Assert.Equal((0, 4, 3), (plan.Members, plan.ReadAgain, plan.PassedOver));
-        Assert.Equal([9, 2], await PlacesAsync("replayers"));
+        Assert.Equal([9, 2], await GetCommittedOffsetsAsync("replayers"));
 
         (await Client.ResetAsync(plan)).ThrowIfFailed();
-        Assert.Equal([5, 5], await PlacesAsync("replayers"));
+        Assert.Equal([5, 5], await GetCommittedOffsetsAsync("replayers"));
     }
 
     [Fact]
     public async Task Some_partitions_are_reset_and_others_stay()
     {
         await FillAsync("partly", partitions: 3, records: 4);
-        await PlaceAsync("parts", ("partly", 0, 2), ("partly", 1, 2));
+        await CommitOffsetsAsync("parts", ("partly", 0, 2), ("partly", 1, 2));
         (await Client.ResetAsync(await Client.PlanResetAsync("parts", ResetTarget.Latest, [new ResetScope("partly", [1, 2])]))).ThrowIfFailed();
-        Assert.Equal([2, 4, 4], await PlacesAsync("parts"));
+        Assert.Equal([2, 4, 4], await GetCommittedOffsetsAsync("parts"));
         (await Client.ResetAsync(await Client.PlanResetAsync("parts", ResetTarget.Earliest, [new ResetScope("partly")]))).ThrowIfFailed();
-        Assert.Equal([0, 0, 0], await PlacesAsync("parts"));
+        Assert.Equal([0, 0, 0], await GetCommittedOffsetsAsync("parts"));
     }
 
     [Fact]
@@ -51,10 +51,10 @@ public sealed class OffsetResetTests(MilenaFixture milena) : IClassFixture<Milen
     public async Task What_cannot_be_reset_is_refused_with_its_reason()
     {
         await FillAsync("small", partitions: 1, records: 1);
-        await RejectedAsync("has committed no offsets", "strangers", ResetTarget.Earliest);
-        await RejectedAsync("no partition 4: its last one is 0", "strangers", ResetTarget.Earliest, new ResetScope("small", [0, 4]));
-        await RejectedAsync("no offset for small-0", "strangers", ResetTarget.By(-1), new ResetScope("small"));
-        await RejectedAsync("missing", "strangers", ResetTarget.Earliest, new ResetScope("missing"));
+        await AssertRejectedAsync("has committed no offsets", "strangers", ResetTarget.Earliest);
+        await AssertRejectedAsync("no partition 4: its last one is 0", "strangers", ResetTarget.Earliest, new ResetScope("small", [0, 4]));
+        await AssertRejectedAsync("no offset for small-0", "strangers", ResetTarget.By(-1), new ResetScope("small"));
+        await AssertRejectedAsync("missing", "strangers", ResetTarget.Earliest, new ResetScope("missing"));
     }
 
     [Theory]
@@ -65,18 +65,18 @@ public sealed class OffsetResetTests(MilenaFixture milena) : IClassFixture<Milen
     [InlineData(long.MaxValue, 30)]
     [InlineData(long.MinValue, 10)]
     public void A_shift_stays_within_the_log(long records, long expected) =>
-        Assert.Equal(expected, ResetTarget.By(records).From(committed: 20, start: 10, end: 30, result: null));
+        Assert.Equal(expected, ResetTarget.By(records).ResolveOffset(committed: 20, start: 10, end: 30, result: null));
 
     [Fact]
     public void Offsets_out_of_the_log_become_its_ends()
     {
-        Assert.Equal(30, ResetTarget.To(99).From(20, 10, 30, null));
-        Assert.Equal(10, ResetTarget.To(0).From(20, 10, 30, null));
-        Assert.Equal(30, ResetTarget.At(Noon).From(20, 10, 30, result: null));
-        Assert.Equal(30, ResetTarget.Current.From(null, 10, 30, null));
+        Assert.Equal(30, ResetTarget.To(99).ResolveOffset(20, 10, 30, null));
+        Assert.Equal(10, ResetTarget.To(0).ResolveOffset(20, 10, 30, null));
+        Assert.Equal(30, ResetTarget.At(Noon).ResolveOffset(20, 10, 30, result: null));
+        Assert.Equal(30, ResetTarget.Current.ResolveOffset(null, 10, 30, null));
     }
 
-    private async Task RejectedAsync(string reason, string group, ResetTarget target, params ResetScope[] scopes)
+    private async Task AssertRejectedAsync(string reason, string group, ResetTarget target, params ResetScope[] scopes)
     {
         var error = await Assert.ThrowsAsync<ClientException>(() => Client.PlanResetAsync(group, target, scopes.Length > 0 ? scopes : null));
         Assert.Contains(reason, error.Message, StringComparison.Ordinal);
@@ -92,10 +92,10 @@ public sealed class OffsetResetTests(MilenaFixture milena) : IClassFixture<Milen
         }
     }
 
-    private async Task PlaceAsync(string group, params (string Topic, int Partition, long Offset)[] offsets) =>
+    private async Task CommitOffsetsAsync(string group, params (string Topic, int Partition, long Offset)[] offsets) =>
         (await Client.Admin.AlterGroupOffsetsAsync(group,
             offsets.ToDictionary(offset => new TopicPartition(offset.Topic, offset.Partition), offset => offset.Offset))).ThrowIfFailed();
 
-    private async Task<IEnumerable<long>> PlacesAsync(string group) =>
+    private async Task<IEnumerable<long>> GetCommittedOffsetsAsync(string group) =>
         (await Client.Admin.ListGroupOffsetsAsync(group)).OrderBy(pair => pair.Key.Partition).Select(pair => pair.Value.Offset);
 }

@@ -22,16 +22,16 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
     {
         const string Name = "hides-paused";
         var there = await CreateAsync(Name, "delete");
-        there.Append(Keyed("a", "1"));
-        there.Append(Keyed("b", "1"));
+        there.Append(BuildKeyedBatch("a", "1"));
+        there.Append(BuildKeyedBatch("b", "1"));
         await clusters.StartAsync(Name, Name);
         await clusters.WhenCaughtUpAsync(Name);
         await clusters.PauseAsync(Name);
 
-        there.Append(Keyed("a", null));
+        there.Append(BuildKeyedBatch("a", null));
         await Source.Admin.AlterConfigsAsync(
             ConfigResource.Topic(Name), [ConfigChange.Set("cleanup.policy", "compact"), ConfigChange.Set("delete.retention.ms", "0")]);
-        UntilRemoved(there, offset: 2);
+        WaitUntilCompactedAway(there, offset: 2);
         await Own.ResumeMirrorAsync(Name);
 
         await clusters.WhenStoppedAsync(Name, "lacks keys that have a value here");
@@ -61,12 +61,12 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
         await clusters.WhenCaughtUpAsync(Name);
         await Own.SwitchMirrorAsync(Name, [Name], now: true, Wait.Timeout);
 
-        there.Append(Keyed("z", "1"));
+        there.Append(BuildKeyedBatch("z", "1"));
         await open.CommitAsync();
-        there.Append(Keyed("z", "2"));
-        UntilRemoved(there, offset: 1);
+        there.Append(BuildKeyedBatch("z", "2"));
+        WaitUntilCompactedAway(there, offset: 1);
 
-        Assert.Contains("aborted a transaction at offset 1", await RejectionAsync(Name), StringComparison.Ordinal);
+        Assert.Contains("aborted a transaction at offset 1", await GetFailbackErrorAsync(Name), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -74,17 +74,17 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
     {
         const string Name = "hides-foreign";
         var there = await CreateAsync(Name, "compact");
-        there.Append(Keyed("a", "1"));
+        there.Append(BuildKeyedBatch("a", "1"));
         await clusters.StartAsync(Name, Name);
         await clusters.SwitchAsync(Name, Name);
-        new WireLog(clusters.Own.BootstrapServers, Name).Append(Keyed("only here", "1"));
+        new WireLog(clusters.Own.BootstrapServers, Name).Append(BuildKeyedBatch("only here", "1"));
 
         // The last batch of an idempotent producer stays, without its records.
         await Source.SendAsync(Name, "z", "1");
-        there.Append(Keyed("z", "2"));
-        UntilRemoved(there, offset: 1);
+        there.Append(BuildKeyedBatch("z", "2"));
+        WaitUntilCompactedAway(there, offset: 1);
 
-        Assert.Contains("another writer", await RejectionAsync(Name), StringComparison.Ordinal);
+        Assert.Contains("another writer", await GetFailbackErrorAsync(Name), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -95,22 +95,22 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
         var input = new TopicPartition($"{Name}-in", 0);
         await Source.Admin.CreateTopicAsync(input.Topic, 1);
         await Source.SendAsync(input.Topic, "apples", "1");
-        there.Append(Keyed("pears", "1"));
+        there.Append(BuildKeyedBatch("pears", "1"));
         await clusters.StartAsync(Name, $"{Name}.*", ("groups", Name), ("groups.writers", Name), ("max.bytes.per.second", "20000"));
         await clusters.WhenCaughtUpAsync(Name);
         await Own.PauseMirrorAsync(Name, [Name]);
-        there.Append(Keyed("apples", "1"));
+        there.Append(BuildKeyedBatch("apples", "1"));
         (await Source.Admin.AlterGroupOffsetsAsync(Name, new Dictionary<TopicPartition, long> { [input] = 1 })).ThrowIfFailed();
         Assert.Equal(0, await OffsetAfterRoundAsync());
 
         // At the mirror's rate, the replacement needs minutes.
         for (var filler = 0; filler < 40; filler++)
         {
-            there.Append(Keyed($"{filler}", new string('x', 100_000)));
+            there.Append(BuildKeyedBatch($"{filler}", new string('x', 100_000)));
         }
 
-        there.Append(Keyed("apples", "2"));
-        UntilRemoved(there, offset: 1);
+        there.Append(BuildKeyedBatch("apples", "2"));
+        WaitUntilCompactedAway(there, offset: 1);
         await Own.ResumeMirrorAsync(Name, [Name]);
         await clusters.Own.WhenCopiedAsync(Name, end: 3);
 
@@ -145,7 +145,7 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
         var input = new TopicPartition($"{name}-in", 0);
         await Source.Admin.CreateTopicAsync(input.Topic, 1);
         await Source.SendAsync(input.Topic, "apples", "1");
-        there.Append(Keyed("pears", "1"));
+        there.Append(BuildKeyedBatch("pears", "1"));
         var settings = TwoClusters.SettingsOf(clusters.Source, $"{name}.*", ("groups", name), ("groups.writers", name));
         settings["max.bytes.per.second"] = "20000";
         await admin.StartMirrorAsync(name, settings);
@@ -156,14 +156,14 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
         await admin.ReassignPartitionAsync(new TopicPartition(name, 0), [successor]);
         await own.WhenLeaderHasAsync(name, leader => leader.Id.BrokerId == successor);
 
-        there.Append(Keyed("apples", "1"));
+        there.Append(BuildKeyedBatch("apples", "1"));
         (await Source.Admin.AlterGroupOffsetsAsync(name, new Dictionary<TopicPartition, long> { [input] = 1 })).ThrowIfFailed();
         await WhenOffsetIsAsync(0);
 
         // The new leader copies no gap, but cannot know that its predecessor has copied none. At the mirror's rate, it needs minutes to catch up.
         for (var filler = 0; filler < 40; filler++)
         {
-            there.Append(Keyed($"{filler}", new string('x', 100_000)));
+            there.Append(BuildKeyedBatch($"{filler}", new string('x', 100_000)));
         }
 
         await admin.ResumeMirrorAsync(name, [name]);
@@ -191,7 +191,7 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
     }
 
     /// <summary>Each batch is later than the one before, by more than a <c>segment.ms</c> of 1.</summary>
-    private byte[] Keyed(string key, string? value)
+    private byte[] BuildKeyedBatch(string key, string? value)
     {
         using var builder = new RecordBatchBuilder();
         _timestamp = Math.Max(_timestamp, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()) + 2;
@@ -199,18 +199,18 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
         return builder.Build();
     }
 
-    private void UntilRemoved(WireLog log, long offset) => Wait.Until(
+    private void WaitUntilCompactedAway(WireLog log, long offset) => Wait.Until(
         () =>
         {
             // Each record closes a segment, and so starts a pass of the cleaner.
-            log.Append(Keyed("filler", "1"));
+            log.Append(BuildKeyedBatch("filler", "1"));
             RecordBatchHeader.TryRead(log.Read(offset)[0], out var header);
             return header.BaseOffset > offset || header.RecordCount == 0;
         },
         () => $"the source has removed the record at offset {offset}");
 
     /// <summary>Asks for the topic to be handed back, and ends its mirror after the rejection.</summary>
-    private async Task<string> RejectionAsync(string name)
+    private async Task<string> GetFailbackErrorAsync(string name)
     {
         var error = await Assert.ThrowsAsync<MirrorRejectedException>(() => Own.HandBackMirrorTopicsAsync(name, [name], Wait.Timeout));
         await Own.BeginMirrorSwitchAsync(name, [name], now: true, Wait.Timeout);

@@ -22,7 +22,7 @@ public sealed class MirrorForkTests(TwoClusters clusters)
         await Source.Admin.AlterConfigAsync(ConfigResource.Topic(Name), Setting, "1500000000:0");
         await Source.SendAsync(Name, "a", "1");
         await clusters.StartAsync(Name, Name);
-        Assert.Equal("1500000000:0", await ForksOfAsync(Own, Name));
+        Assert.Equal("1500000000:0", await GetForksAsync(Own, Name));
 
         // The source's clock is far ahead.
         await Source.Admin.AlterConfigAsync(ConfigResource.Topic(Name), Setting, "8000000000:0");
@@ -32,7 +32,7 @@ public sealed class MirrorForkTests(TwoClusters clusters)
         await Own.Admin.SwitchMirrorAsync(Name, [Name], now: true, Wait.Timeout);
         await Own.Admin.StopMirrorAsync(Name);
 
-        Assert.Equal("1500000000:0;8000000000:0;8000000001:1", await ForksOfAsync(Own, Name));
+        Assert.Equal("1500000000:0;8000000000:0;8000000001:1", await GetForksAsync(Own, Name));
         Assert.DoesNotContain(Setting, await Own.Admin.DescribeConfigsAsync(ConfigResource.Topic(Name)));
     }
 
@@ -51,14 +51,14 @@ public sealed class MirrorForkTests(TwoClusters clusters)
 
         await Own.Admin.HandBackMirrorTopicsAsync(name, [name], Wait.Timeout);
 
-        var forks = await ForksOfAsync(Own, name);
+        var forks = await GetForksAsync(Own, name);
         Assert.Matches(isForced ? "^[0-9]{10}:1$" : "^$", forks);
-        Assert.Equal(forks, await ForksOfAsync(Source, name));
+        Assert.Equal(forks, await GetForksAsync(Source, name));
         await Source.Admin.AlterConfigsAsync(ConfigResource.Topic(name), [ConfigChange.Reset(Setting)]);
         await clusters.Source.WaitForMetadataAsync();
         await clusters.Own.RunRoundAsync(name, RoundKinds.Topics);
         Assert.Equal(isForced, MirrorEvents.Describe(await clusters.Own.StatusAsync(name)).Contains(Setting, StringComparison.Ordinal));
-        Assert.Equal(forks, await ForksOfAsync(Own, name));
+        Assert.Equal(forks, await GetForksAsync(Own, name));
         await Own.Admin.StopMirrorAsync(name, deleteTopics: true);
     }
 
@@ -75,6 +75,6 @@ public sealed class MirrorForkTests(TwoClusters clusters)
         Assert.Equal(ErrorCode.InvalidConfig, error.Code);
     }
 
-    private static async Task<string?> ForksOfAsync(MilenaClient client, string topic) =>
+    private static async Task<string?> GetForksAsync(MilenaClient client, string topic) =>
         (await client.Admin.DescribeConfigsAsync([ConfigResource.Topic(topic)], [Setting])).Values.Single().Value[Setting].Value;
 }

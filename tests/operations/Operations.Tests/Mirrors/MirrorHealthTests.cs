@@ -24,7 +24,7 @@ public sealed class MirrorHealthTests
 
         static (MirrorHealth, long?, TimeSpan?) Judge(params MirrorPartition[] reported)
         {
-            var status = Of([Topic(MirrorState.Following, reported)], Fine);
+            var status = CreateStatus([Topic(MirrorState.Following, reported)], Fine);
             return (status.Health, status.Topics[0].RecordsBehind, status.Topics[0].TimeBehind);
         }
     }
@@ -33,23 +33,23 @@ public sealed class MirrorHealthTests
     public void A_mirror_is_not_in_sync_while_its_supervisor_is_silent_stuck_or_failing()
     {
         MirrorTopic[] topics = [Topic(MirrorState.Following, Level)];
-        Assert.Equal(MirrorHealth.Unknown, Of(topics).Health);
-        Assert.Equal(MirrorHealth.Unknown, Of(topics, Fine with { Age = null }).Health);
-        Assert.Equal(MirrorHealth.Unknown, Of(topics, Fine with { Age = TimeSpan.FromHours(1) }).Health);
-        Assert.Equal(MirrorHealth.Failing, Of(topics, Fine with { Error = "No response." }).Health);
-        Assert.Equal(MirrorHealth.Failing, Of(topics, Fine with { Notes = [new("other", "It is not mirrored.", IsWarning: true)] }).Health);
+        Assert.Equal(MirrorHealth.Unknown, CreateStatus(topics).Health);
+        Assert.Equal(MirrorHealth.Unknown, CreateStatus(topics, Fine with { Age = null }).Health);
+        Assert.Equal(MirrorHealth.Unknown, CreateStatus(topics, Fine with { Age = TimeSpan.FromHours(1) }).Health);
+        Assert.Equal(MirrorHealth.Failing, CreateStatus(topics, Fine with { Error = "No response." }).Health);
+        Assert.Equal(MirrorHealth.Failing, CreateStatus(topics, Fine with { Notes = [new("other", "It is not mirrored.", IsWarning: true)] }).Health);
     }
 
     [Fact]
-    public void A_mirror_whose_patterns_match_nothing_is_not_in_sync() => Assert.Equal(MirrorHealth.Unknown, Of([], Fine).Health);
+    public void A_mirror_whose_patterns_match_nothing_is_not_in_sync() => Assert.Equal(MirrorHealth.Unknown, CreateStatus([], Fine).Health);
 
     [Fact]
     public void After_the_switch_a_lost_source_is_no_failure_and_writers_left_on_it_are()
     {
         MirrorTopic[] topics = [Topic(MirrorState.Switched)];
         MirrorNote[] warning = [new("orders", "Something is wrong.", IsWarning: true)];
-        Assert.Equal(MirrorHealth.Switched, Of(topics, Fine with { Error = "No response.", Notes = warning }).Health);
-        Assert.Equal(MirrorHealth.Failing, Of(topics, Fine, Fine with { Kind = "back", Notes = warning }).Health);
+        Assert.Equal(MirrorHealth.Switched, CreateStatus(topics, Fine with { Error = "No response.", Notes = warning }).Health);
+        Assert.Equal(MirrorHealth.Failing, CreateStatus(topics, Fine, Fine with { Kind = "back", Notes = warning }).Health);
     }
 
     [Theory]
@@ -79,7 +79,7 @@ public sealed class MirrorHealthTests
         }
     }
 
-    private static MirrorStatus Of(MirrorTopic[] topics, params MirrorRound[] rounds) =>
+    private static MirrorStatus CreateStatus(MirrorTopic[] topics, params MirrorRound[] rounds) =>
         MirrorStatus.Of(new MirrorDescription("old", new Dictionary<string, string?>(), "cluster", false, topics, rounds));
 
     private static MirrorTopic Topic(MirrorState state, params MirrorPartition[] reported) =>

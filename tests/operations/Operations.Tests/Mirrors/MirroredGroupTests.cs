@@ -38,12 +38,12 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
 
         await CommitAsync(Own, name, name, new(1, "reset here"));
         await clusters.Own.RunRoundAsync(name);
-        Assert.Equal(new(1, "reset here"), await OffsetAsync(Own, name, name));
+        Assert.Equal(new(1, "reset here"), await GetCommittedOffsetAsync(Own, name, name));
 
         await CommitAsync(Own, name, name, new(8));
         await CommitAsync(Source, name, name, new(4));
         await clusters.Own.WhenReportedAsync(name, MirrorEvents.Groups, status => HasWarning(status, "both clusters"));
-        Assert.Equal(new(8), await OffsetAsync(Own, name, name));
+        Assert.Equal(new(8), await GetCommittedOffsetAsync(Own, name, name));
 
         await CommitAsync(Source, name, name, new(9));
         await WhenCopiedAsync(Own, name, new(9));
@@ -63,7 +63,7 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
 
         await CommitAsync(Source, name, name, new(13));
         consumer.Subscribe(["g-other", name]);
-        await Wait.WhenAsync(clusters.Own.NextChangeAsync, () => OffsetAsync(Own, name, name), offset => offset == new CommittedOffset(13));
+        await Wait.WhenAsync(clusters.Own.NextChangeAsync, () => GetCommittedOffsetAsync(Own, name, name), offset => offset == new CommittedOffset(13));
         await Own.Admin.ResumeMirrorAsync(name);
         Assert.Equal(13, (await first).Offset);
     }
@@ -81,10 +81,10 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
 
         await SendAsync(Source, name, 3);
         await next;
-        await here.CommitAsync(At(name, new(11)));
-        await there.CommitAsync(At(name, new(13)));
+        await here.CommitAsync(CreateOffsets(name, new(11)));
+        await there.CommitAsync(CreateOffsets(name, new(13)));
         await clusters.Own.RunRoundAsync(name);
-        Assert.Equal(11, (await OffsetAsync(Own, name, name)).Offset);
+        Assert.Equal(11, (await GetCommittedOffsetAsync(Own, name, name)).Offset);
     }
 
     [Fact]
@@ -108,7 +108,7 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         await CommitAsync(Source, name, name, new(2));
         await using var producer = Source.CreateProducer(new() { TransactionalId = name, TransactionTimeout = TimeSpan.FromMinutes(10) });
         await using var transaction = await producer.BeginTransactionAsync();
-        await transaction.AddOffsetsAsync(new ConsumerGroupMetadata(name, -1, "", null), At(name, new(6)));
+        await transaction.AddOffsetsAsync(new ConsumerGroupMetadata(name, -1, "", null), CreateOffsets(name, new(6)));
         Recorded<ApiKey> requests = [];
         await using var client = MilenaClient.Connect(new WatchedTransport { Asking = (key, _) => requests.Add(key) }, clusters.Own.BootstrapServers);
         await using var consumer = client.CreateConsumer<string, string>(name);
@@ -126,7 +126,7 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         var name = await StartAsync("g-switches");
         await CommitAsync(Source, name, name, new(4));
         await clusters.SwitchAsync(name, name);
-        Assert.Equal(new(4), await OffsetAsync(Own, name, name));
+        Assert.Equal(new(4), await GetCommittedOffsetAsync(Own, name, name));
 
         await SendAsync(Own, name, 5);
         await CommitAsync(Source, name, name, new(12));
@@ -135,14 +135,14 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         await clusters.Own.RunRoundAsync(name);
         await CommitAsync(Own, name, name, new(14, "here"));
         await clusters.Own.RunRoundAsync(name);
-        Assert.Equal(new(10), await OffsetAsync(Source, name, name));
+        Assert.Equal(new(10), await GetCommittedOffsetAsync(Source, name, name));
 
         await Own.Admin.ReturnMirrorTopicsAsync(name, [name], finish: false);
         await WhenCopiedAsync(Source, name, new(14, "here"));
         await CommitAsync(Own, name, name, new(15));
         await Own.Admin.ReturnMirrorTopicsAsync(name, [name], finish: true);
         await clusters.Own.WhenStoredAsync(name, status => status.Topics[0].State == MirrorState.Following);
-        Assert.Equal(new(15), await OffsetAsync(Source, name, name));
+        Assert.Equal(new(15), await GetCommittedOffsetAsync(Source, name, name));
     }
 
     [Fact]
@@ -155,7 +155,7 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         await WhenCopiedAsync(Own, name, new(5), $"{name}-here");
         await CommitAsync(Own, $"{name}-here", name, new(30));
         await Own.Admin.SwitchMirrorAsync(name, [name], now: true, Wait.Timeout);
-        Assert.Equal((new(10), new(10)), (await OffsetAsync(Own, name, name), await OffsetAsync(Own, $"{name}-here", name)));
+        Assert.Equal((new(10), new(10)), (await GetCommittedOffsetAsync(Own, name, name), await GetCommittedOffsetAsync(Own, $"{name}-here", name)));
     }
 
     [Fact]
@@ -174,7 +174,7 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         await CommitAsync(Own, $"{name}-here", name, new(16));
         await Own.Admin.ReturnMirrorTopicsAsync(name, [name], finish: false);
         await clusters.Own.RunRoundAsync(name);
-        Assert.Equal((10, 4), ((await OffsetAsync(Own, name, name)).Offset, (await OffsetAsync(Source, $"{name}-here", name)).Offset));
+        Assert.Equal((10, 4), ((await GetCommittedOffsetAsync(Own, name, name)).Offset, (await GetCommittedOffsetAsync(Source, $"{name}-here", name)).Offset));
         await Own.Admin.SwitchMirrorAsync(name, [name], now: true, Wait.Timeout);
     }
 
@@ -235,19 +235,19 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         await using var consumer = Own.CreateConsumer<string, string>(Name);
         Assert.Equal(2, Assert.Single(await consumer.CommittedAsync([new(Name, 0)], _timeout)).Value.Offset);
         await Own.Admin.SwitchMirrorAsync(Name, [Name], now: true, Wait.Timeout);
-        Assert.Equal(new(3), await OffsetAsync(Own, $"{Name}-ahead", Name));
+        Assert.Equal(new(3), await GetCommittedOffsetAsync(Own, $"{Name}-ahead", Name));
         await Own.Admin.StopMirrorAsync(Name, deleteTopics: true);
     }
 
     private static bool HasWarning(MirrorStatus status, string words) =>
         status.Rounds.SelectMany(round => round.Notes).Any(note => note.IsWarning && note.Text.Contains(words, StringComparison.Ordinal));
 
-    private static Dictionary<TopicPartition, CommittedOffset> At(string topic, CommittedOffset offset) => new() { [new(topic, 0)] = offset };
+    private static Dictionary<TopicPartition, CommittedOffset> CreateOffsets(string topic, CommittedOffset offset) => new() { [new(topic, 0)] = offset };
 
     private static async Task CommitAsync(MilenaClient cluster, string group, string topic, CommittedOffset offset) =>
-        (await cluster.Admin.AlterGroupOffsetsAsync(group, At(topic, offset))).ThrowIfFailed();
+        (await cluster.Admin.AlterGroupOffsetsAsync(group, CreateOffsets(topic, offset))).ThrowIfFailed();
 
-    private static async Task<CommittedOffset> OffsetAsync(MilenaClient cluster, string group, string topic) =>
+    private static async Task<CommittedOffset> GetCommittedOffsetAsync(MilenaClient cluster, string group, string topic) =>
         (await cluster.Admin.ListGroupOffsetsAsync(group)).GetValueOrDefault(new(topic, 0));
 
     private static async Task SendAsync(MilenaClient cluster, string topic, int count)
@@ -260,7 +260,7 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
 
     private Task<CommittedOffset> WhenCopiedAsync(MilenaClient cluster, string name, CommittedOffset expected, string? group = null) =>
         clusters.Own.WhenRoundsYieldAsync(
-            name, MirrorEvents.Groups, () => OffsetAsync(cluster, group ?? name, name), found => found == expected, expected: $"{expected}");
+            name, MirrorEvents.Groups, () => GetCommittedOffsetAsync(cluster, group ?? name, name), found => found == expected, expected: $"{expected}");
 
     private async Task<string> StartAsync(string name)
     {

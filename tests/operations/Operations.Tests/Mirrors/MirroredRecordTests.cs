@@ -35,9 +35,9 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         await Source.AlterConfigsAsync(ConfigResource.Topic("bytes"), [ConfigChange.Set("max.message.bytes", "100000")]);
         await clusters.StartAsync("bytes", "bytes");
         await using var producer = CreateProducer("bytes");
-        await (await BeginAsync(producer, "bytes")).AbortAsync();
-        await (await BeginAsync(producer, "bytes")).CommitAsync();
-        await using var open = await BeginAsync(producer, "bytes");
+        await (await BeginAndSendAsync(producer, "bytes")).AbortAsync();
+        await (await BeginAndSendAsync(producer, "bytes")).CommitAsync();
+        await using var open = await BeginAndSendAsync(producer, "bytes");
         await clusters.WhenCaughtUpAsync("bytes");
 
         Assert.Equal(there.Digest(15), here.Digest(15));
@@ -78,7 +78,7 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
     {
         var (_, here) = await CreateAsync("forced");
         await using var producer = CreateProducer("forced");
-        await using var open = await BeginAsync(producer, "forced");
+        await using var open = await BeginAndSendAsync(producer, "forced");
         await clusters.StartAsync("forced", "forced");
         await clusters.WhenCaughtUpAsync("forced");
 
@@ -130,7 +130,7 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         var admin = own.Client.Admin;
         var here = new WireLog(own.BootstrapServers, "purged");
         await using var producer = CreateProducer("purged");
-        await using var open = await BeginAsync(producer, "purged");
+        await using var open = await BeginAndSendAsync(producer, "purged");
         await admin.StartMirrorAsync("purged", TwoClusters.SettingsOf(clusters.Source, "purged"));
         await own.WhenCopiedAsync("purged", end: 1);
         await admin.PauseMirrorAsync("purged");
@@ -157,8 +157,8 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
     {
         using var old = new OldBroker(clusters.Source.BootstrapServers);
         var (there, here) = await CreateAsync(name);
-        there.Append(Keyed(("a", "1")));
-        there.Append(Keyed(("a", "2")));
+        there.Append(BuildKeyedBatch(("a", "1")));
+        there.Append(BuildKeyedBatch(("a", "2")));
         await clusters.StartAsync(name, name, ("bootstrap.servers", old.Address));
         await clusters.WhenCaughtUpAsync(name);
         Assert.Equal(Guid.Empty, (await Own.DescribeMirrorsAsync(name))[0].Topics[0].SourceTopicId);
@@ -169,7 +169,7 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         await CreateAsync(name);
         for (var i = 0; i < records; i++)
         {
-            there.Append(Keyed(("b", "other")));
+            there.Append(BuildKeyedBatch(("b", "other")));
         }
 
         await Own.ResumeMirrorAsync(name);
@@ -227,21 +227,21 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         {
             await source.Client.Admin.CreateTopicAsync(topic, 1, configs: Settings(
                 ("cleanup.policy", "compact"), ("segment.ms", "1"), ("min.cleanable.dirty.ratio", "0"), ("delete.retention.ms", "0")));
-            log.Append(Keyed(("a", "1"), ("b", "1")));
+            log.Append(BuildKeyedBatch(("a", "1"), ("b", "1")));
         }
 
         await clusters.StartAsync("keys", "keys-.*");
         await clusters.WhenCaughtUpAsync("keys");
         await clusters.PauseAsync("keys");
-        kept.Append(Keyed(("a", "2"), ("a", "3")));
-        lost.Append(Keyed(("a", null), ("c", "1")));
+        kept.Append(BuildKeyedBatch(("a", "2"), ("a", "3")));
+        lost.Append(BuildKeyedBatch(("a", null), ("c", "1")));
         var end = 0L;
         Wait.Until(
             () =>
             {
                 // Each record closes a segment, and so starts a pass of the cleaner.
-                end = kept.Append(Keyed(("z", "1"))) + 1;
-                lost.Append(Keyed(("z", "1")));
+                end = kept.Append(BuildKeyedBatch(("z", "1"))) + 1;
+                lost.Append(BuildKeyedBatch(("z", "1")));
                 return Array.TrueForAll(
                     [kept, lost], log => RecordBatchHeader.TryRead(log.Read(2)[0], out var header) == default && header.RecordCount == 1);
             },
@@ -262,20 +262,20 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         using var old = new OldBroker(clusters.Source.BootstrapServers);
         (string, string)[] compacted = [("cleanup.policy", "compact"), ("segment.ms", "1"), ("min.cleanable.dirty.ratio", "0")];
         var (there, here) = await CreateAsync(name, compacted);
-        var first = Keyed(("a", "1"));
+        var first = BuildKeyedBatch(("a", "1"));
         there.Append(first);
-        there.Append(Keyed(("z", "1")));
+        there.Append(BuildKeyedBatch(("z", "1")));
         await clusters.StartAsync(name, name, ("bootstrap.servers", old.Address));
         await clusters.WhenCaughtUpAsync(name);
         await clusters.PauseAsync(name);
 
         await Source.DeleteTopicAsync(name);
         await CreateAsync(name, compacted);
-        there.Append(value == "1" ? first : Keyed(("a", value)));
+        there.Append(value == "1" ? first : BuildKeyedBatch(("a", value)));
         Wait.Until(
             () =>
             {
-                there.Append(Keyed(("z", "1")));
+                there.Append(BuildKeyedBatch(("z", "1")));
                 return RecordBatchHeader.TryRead(there.Read(1)[0], out var header) == ErrorCode.None && header.BaseOffset > 1;
             },
             () => "the source has removed the batch at offset 1");
@@ -326,7 +326,7 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
     private static Dictionary<string, string> Settings(params (string Name, string Value)[] settings) => settings.ToDictionary();
 
     /// <summary>Each batch is later than the one before, by more than a <c>segment.ms</c> of 1.</summary>
-    private static byte[] Keyed(params (string Key, string? Value)[] records)
+    private static byte[] BuildKeyedBatch(params (string Key, string? Value)[] records)
     {
         using var builder = new RecordBatchBuilder();
         var timestamp = Interlocked.Add(ref _timestamp, 10);
@@ -338,7 +338,7 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         return builder.Build();
     }
 
-    private static async Task<Transaction> BeginAsync(Producer producer, string topic)
+    private static async Task<Transaction> BeginAndSendAsync(Producer producer, string topic)
     {
         var transaction = await producer.BeginTransactionAsync();
         await producer.SendAsync(topic, "k", "v", Serdes.For<string>(), Serdes.For<string>());

@@ -32,7 +32,7 @@ public sealed class MirroredScheduleTests(TwoClusters clusters)
     public async Task A_restored_topic_delivers_what_was_pending_at_the_backup()
     {
         await FillAsync("timers");
-        await CopyAsync("timers", new() { [Paused] = "false" });
+        await BackUpAndRestoreAsync("timers", new() { [Paused] = "false" });
 
         await Wait.UntilAsync(() => ReadSchedulesAsync("timers-later"), schedules => schedules.Partitions is [{ Pending: 1, Problem: null }]);
         await AssertContinuesAsync("timers");
@@ -43,7 +43,7 @@ public sealed class MirroredScheduleTests(TwoClusters clusters)
     {
         await FillAsync("bells");
 
-        await CopyAsync("bells-later", new() { [Paused] = "false" });
+        await BackUpAndRestoreAsync("bells-later", new() { [Paused] = "false" });
 
         await Wait.UntilAsync(() => ReadSchedulesAsync("bells-later"), schedules => schedules.Partitions is [{ Pending: 2 }]);
         await Own.Admin.CreateTopicAsync("bells", 1);
@@ -61,7 +61,7 @@ public sealed class MirroredScheduleTests(TwoClusters clusters)
         await Wait.UntilAsync(
             () => Source.Admin.DescribeConfigsAsync(ConfigResource.Topic("chimes")), settings => settings["milena.key.index"].Value == "true");
 
-        await CopyAsync("chimes", []);
+        await BackUpAndRestoreAsync("chimes", []);
 
         Assert.Equal(5000, (await ReadKeysAsync(Own, "chimes", 2))[1].Length);
         await Wait.UntilAsync(() => ReadSchedulesAsync("chimes-later"), schedules => schedules.Partitions is [{ Pending: 3 }]);
@@ -70,7 +70,7 @@ public sealed class MirroredScheduleTests(TwoClusters clusters)
     }
 
     /// <summary>Backs up the source's topics with a prefix, and restores them in the other cluster.</summary>
-    private async Task CopyAsync(string prefix, Dictionary<string, string> settings)
+    private async Task BackUpAndRestoreAsync(string prefix, Dictionary<string, string> settings)
     {
         var folder = Directory.CreateTempSubdirectory();
         try

@@ -54,14 +54,14 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         var topic = $"gaps-restored-{seed}";
         var random = new Random(seed);
         var isCompacted = policy != "delete";
-        var settings = Indexed(
+        var settings = CreateKeyIndexSettings(
             ("cleanup.policy", isCompacted ? "compact,delete" : policy), ("segment.ms", "1"), ("min.cleanable.dirty.ratio", "0"));
         await Source.Admin.CreateTopicAsync(topic, Partitions, configs: settings);
         await Source.Keys.AppendRecordsAsync<string, string>(topic, "hot", KeyVersion.None, [new("replaced"), new("kept")]);
         // A later timestamp closes the segment, which can then be compacted.
         await Source.SendAsync(topic, "hot", "last", timestamp: DateTimeOffset.UtcNow.AddSeconds(1));
         await WriteAsync(topic, random);
-        await Wait.UntilAsync(() => RecordsOfAsync(Source, topic, "hot"), records => !isCompacted || records.Count < 3);
+        await Wait.UntilAsync(() => ReadKeyRecordsAsync(Source, topic, "hot"), records => !isCompacted || records.Count < 3);
         await BackUpAsync(topic);
         await WriteAsync(topic, random);
         var places = new Dictionary<TopicPartition, CommittedOffset>();
@@ -96,7 +96,7 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         const long Start = 5_000_000_000;
         long[] offsets = [Start + 7, Start + 60_000, Start + 70_000, Start + 3_000_000_000, Start + 3_000_000_001];
         var partition = new TopicPartition(Topic, 0);
-        var settings = Indexed((KeyIndexes.ConditionalOnlySetting, "true"), ("compression.type", "gzip"));
+        var settings = CreateKeyIndexSettings((KeyIndexes.ConditionalOnlySetting, "true"), ("compression.type", "gzip"));
         await Source.Admin.CreateTopicAsync(Topic, 1, configs: settings);
         using (var writer = new OffsetKeepingWriter(Source, partition, end: 0, maxBatchBytes: 1000))
         {
@@ -181,7 +181,7 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
     public async Task A_topic_that_an_interrupted_restore_has_left_empty_gets_its_final_settings()
     {
         const string Topic = "unfinished-restored";
-        await Source.Admin.CreateTopicAsync(Topic, 1, configs: Indexed(("max.message.bytes", "20000")));
+        await Source.Admin.CreateTopicAsync(Topic, 1, configs: CreateKeyIndexSettings(("max.message.bytes", "20000")));
         await Source.Keys.AppendAsync(Topic, Keys[0], KeyVersion.None, "value");
         await BackUpAsync(Topic);
         var transport = new WatchedTransport
@@ -249,7 +249,7 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
     {
         var topic = $"existing-restored-{partitions}";
         await FillAndDeleteAsync(topic);
-        await Own.Admin.CreateTopicAsync(topic, partitions, configs: Indexed());
+        await Own.Admin.CreateTopicAsync(topic, partitions, configs: CreateKeyIndexSettings());
         await Own.Keys.AppendAsync(topic, Keys[0], KeyVersion.None, "here");
         var before = await DescribeAsync(Own, topic);
 
@@ -271,7 +271,7 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         Assert.Equal(before, await DescribeAsync(Source, Topic));
     }
 
-    private static Dictionary<string, string> Indexed(params (string Name, string Value)[] more) =>
+    private static Dictionary<string, string> CreateKeyIndexSettings(params (string Name, string Value)[] more) =>
         more.Append((KeyIndexes.Setting, "true")).Append(("retention.ms", "-1")).ToDictionary();
 
     private static ConsumedRecord<byte[], byte[]> RecordAt(TopicPartition partition, long offset, string key) =>
@@ -291,7 +291,7 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         return (await Assert.ThrowsAsync<ClientException>(() => writer.SkipToAsync(offset + 10, Wait.Token()))).Code;
     }
 
-    private static async Task<List<string>> RecordsOfAsync(MilenaClient client, string topic, string key) =>
+    private static async Task<List<string>> ReadKeyRecordsAsync(MilenaClient client, string topic, string key) =>
         await client.Keys.ReadAsync<string, string>(topic, key)
             .Select(record => $"{record.Offset} {record.Timestamp.ToUnixTimeMilliseconds()} {record.Value}").ToListAsync();
 
@@ -308,7 +308,7 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
 
         foreach (var key in Keys)
         {
-            var records = await RecordsOfAsync(client, topic, key);
+            var records = await ReadKeyRecordsAsync(client, topic, key);
             var version = (await client.Keys.ReadLatestAsync<string, string>(topic, key)).Version;
             lines.Add($"{key} at {version}: {string.Join(", ", onlyLatest ? records.TakeLast(1) : records)}");
         }
@@ -346,7 +346,7 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
     /// <summary>Leaves a backup with one record of each of three keys. The source had deleted two of them before its last run.</summary>
     private async Task FillAndDeleteAsync(string topic)
     {
-        await Source.Admin.CreateTopicAsync(topic, 1, configs: Indexed());
+        await Source.Admin.CreateTopicAsync(topic, 1, configs: CreateKeyIndexSettings());
         foreach (var key in Keys.Take(3))
         {
             await Source.Keys.AppendAsync(topic, key, KeyVersion.None, "value");

@@ -17,7 +17,7 @@ public sealed class ExportTests
     [InlineData("a=1", "\"a=1\"")]
     [InlineData("say \"hi\", then", "\"say \"\"hi\"\", then\"")]
     [InlineData(null, "")]
-    public void No_cell_becomes_a_formula(string? text, string cell) => Assert.Equal(cell, RecordExport.Cell(text));
+    public void No_cell_becomes_a_formula(string? text, string cell) => Assert.Equal(cell, RecordExport.FormatCsvCell(text));
 
     [Fact]
     public void A_record_is_one_line_of_JSON_in_which_objects_stay_objects()

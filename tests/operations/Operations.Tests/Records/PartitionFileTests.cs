@@ -11,8 +11,8 @@ public sealed class PartitionFileTests : IDisposable
     [Fact]
     public async Task Batches_and_their_records_are_read_up_to_the_first_damage()
     {
-        var first = BatchOf(0, "a", "b");
-        var second = BatchOf(2, "c");
+        var first = BuildBatch(0, "a", "b");
+        var second = BuildBatch(2, "c");
         await File.WriteAllBytesAsync(_file, [.. first, .. second, .. new byte[100]]);
         var batches = await LogFile.ReadAsync(_file).ToListAsync();
         Assert.Equal(
@@ -34,7 +34,7 @@ public sealed class PartitionFileTests : IDisposable
 
     public void Dispose() => File.Delete(_file);
 
-    private static byte[] BatchOf(long offset, params string[] values)
+    private static byte[] BuildBatch(long offset, params string[] values)
     {
         using var builder = new RecordBatchBuilder { BaseOffset = offset, Codec = CompressionCodec.Zstd };
         foreach (var value in values)

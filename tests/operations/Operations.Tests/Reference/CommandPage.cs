@@ -12,7 +12,7 @@ internal static class CommandPage
         var commands = new CommandList(NodeModules.All, "").Tree.Helps.ToList();
         var page = new ReferencePage("Commands")
             .Text("Each command prints its section with `--help`. Without a command, the program runs a node.")
-            .Table(["Command", "Subcommands"], commands.Select(command => command.Name).GroupBy(name => name.Split(' ')[0]).Select(RowOf));
+            .Table(["Command", "Subcommands"], commands.Select(command => command.Name).GroupBy(name => name.Split(' ')[0]).Select(CreateRow));
         foreach (var (name, help) in commands)
         {
             var lines = help.ReplaceLineEndings("\n").Trim().Split('\n').Select(line => line.TrimEnd());
@@ -22,7 +22,7 @@ internal static class CommandPage
         return page;
     }
 
-    private static string[] RowOf(IGrouping<string, string> group) =>
+    private static string[] CreateRow(IGrouping<string, string> group) =>
     [
         group.Contains(group.Key) ? LinkTo(group.Key, group.Key) : group.Key,
         string.Join(", ", group.Where(name => name != group.Key).Select(name => LinkTo(name, name[(group.Key.Length + 1)..]))),

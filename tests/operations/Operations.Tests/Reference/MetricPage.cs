@@ -51,13 +51,13 @@ internal static partial class MetricPage
         var served = await Wait.UntilAsync(
             () => node.GetStringAsync(new Uri("metrics", UriKind.Relative)),
             text => text.Contains("# TYPE kafka_consumergroup_lag ", StringComparison.Ordinal));
-        var metrics = Head().Matches(served + HeadsOfConnect())
+        var metrics = Head().Matches(served + RenderConnectMetrics())
             .Select(head => (Name: head.Groups["name"].Value, Type: head.Groups["type"].Value, Help: head.Groups["help"].Value))
             // These are ASP.NET's, and change with the installed runtime.
             .Where(metric => !metric.Name.StartsWith("http_server_", StringComparison.Ordinal))
             .DistinctBy(metric => metric.Name)
             .OrderBy(metric => metric.Name, StringComparer.Ordinal)
-            .ToLookup(metric => SectionOf(metric.Name));
+            .ToLookup(metric => FindSection(metric.Name));
         var page = new ReferencePage("Metrics").Text("""
             A node serves these at `GET /metrics`. [Monitoring](../operate/monitoring.md) says how to collect them. A summary also has the series
             `_sum` and `_count`.
@@ -74,17 +74,17 @@ internal static partial class MetricPage
         return page;
     }
 
-    private static Section SectionOf(string metric) =>
+    private static Section FindSection(string metric) =>
         Array.Find(Sections, section => section.Prefixes.Any(prefix => metric.StartsWith(prefix, StringComparison.Ordinal)))
         ?? throw new InvalidOperationException($"No section of {nameof(MetricPage)} has a prefix of the metric {metric}.");
 
     /// <summary>A node serves a worker's instrument only after its first event. So a copy of each gets one, and is written as a node would.</summary>
-    private static string HeadsOfConnect()
+    private static string RenderConnectMetrics()
     {
         RuntimeHelpers.RunClassConstructor(typeof(ConnectMetrics).TypeHandle);
         using var copies = new Meter(nameof(MetricPage));
         using var source = new MeterMetrics(copies.Name);
-        foreach (var instrument in InstrumentsOf(ConnectMetrics.Name))
+        foreach (var instrument in ListInstruments(ConnectMetrics.Name))
         {
             var kind = instrument.GetType().GetGenericTypeDefinition();
             if (kind == typeof(Histogram<>))
@@ -106,7 +106,7 @@ internal static partial class MetricPage
         return Encoding.UTF8.GetString(text.Written.Span);
     }
 
-    private static List<Instrument> InstrumentsOf(string meter)
+    private static List<Instrument> ListInstruments(string meter)
     {
         List<Instrument> instruments = [];
         using var listener = new MeterListener();

@@ -27,10 +27,10 @@ internal sealed class ReferencePage
     }
 
     public ReferencePage Table(string[] columns, IEnumerable<string[]> rows) =>
-        Text(string.Join('\n', [RowOf(columns), $"|{string.Concat(columns.Select(_ => "---|"))}", .. rows.Select(RowOf)]));
+        Text(string.Join('\n', [FormatRow(columns), $"|{string.Concat(columns.Select(_ => "---|"))}", .. rows.Select(FormatRow)]));
 
     public override string ToString() => _text.ToString();
 
-    private static string RowOf(string[] cells) =>
+    private static string FormatRow(string[] cells) =>
         $"|{string.Concat(cells.Select(cell => cell.Length == 0 ? " |" : $" {cell.Replace("|", @"\|", StringComparison.Ordinal)} |"))}";
 }

@@ -13,7 +13,7 @@ internal static partial class SettingPages
 
     public static ReferencePage OfNodes()
     {
-        var ports = NodeModules.All.SelectMany(module => module.Ports).Select(SettingOf);
+        var ports = NodeModules.All.SelectMany(module => module.Ports).Select(CreatePortSetting);
         var own = NodeSetting.All.Concat(ports).OrderBy(setting => setting.Name, StringComparer.Ordinal).ToList();
         var byEffect = Sorted(SettingTable.Broker.All).ToLookup(setting => !SettingsWithoutEffect.Contains(setting.Name));
         string[] columns = ["Setting", "Default", "Values", "Dynamic", "Description"];
@@ -25,27 +25,27 @@ internal static partial class SettingPages
                 """)
             .Heading("Node settings")
             .Text("They are read at startup. The most common ones are also options of [`milena start`](commands.md#milena-start).")
-            .Table(NodeColumns, own.Where(setting => setting.Name.StartsWith("milena.", StringComparison.Ordinal)).Select(RowOf))
+            .Table(NodeColumns, own.Where(setting => setting.Name.StartsWith("milena.", StringComparison.Ordinal)).Select(CreateNodeRow))
             .Heading("Broker settings")
             .Text("""
                 Each of these has an effect. `milena config set` changes a dynamic one without a restart. `ssl.*`, `sasl.*` and
                 `connections.max.reauth.ms` apply to one listener with the prefix `listener.name.NAME.`, with the name in lower case.
                 A default in parentheses is Kafka's: it is reported to clients, but the value before it applies.
                 """)
-            .Table(columns, byEffect[true].Select(BrokerRowOf))
+            .Table(columns, byEffect[true].Select(CreateBrokerRow))
             .Heading("Dynamic-only broker settings")
             .Text("These are set with `milena config set`, and never in a node's configuration.")
-            .Table(columns, Sorted(DynamicBrokerSettings.RunTimeOnly).Select(BrokerRowOf))
+            .Table(columns, Sorted(DynamicBrokerSettings.RunTimeOnly).Select(CreateBrokerRow))
             .Heading("Broker settings without effect")
             .Text("A node checks their values, and logs that it ignores them. It also ignores connection limits with a listener's prefix.")
             .Table(["Setting", "Default", "Effect"], byEffect[false].Select(RowWithoutEffect))
             .Heading("REST proxy settings")
-            .Table(NodeColumns, own.Where(setting => setting.Name.StartsWith("kafka.rest.", StringComparison.Ordinal)).Select(RowOf))
+            .Table(NodeColumns, own.Where(setting => setting.Name.StartsWith("kafka.rest.", StringComparison.Ordinal)).Select(CreateNodeRow))
             .Heading("Connect settings")
             .Text("Keys that begin with `connect.` are [the worker's settings](../connect/settings.md).")
             .Heading("SQL settings")
             .Text("Keys that begin with `ksql.` are [the SQL server's settings](../sql/server.md). These also apply to statements:")
-            .Table(NodeColumns, own.Where(setting => setting.IsOfSql).Select(RowOf))
+            .Table(NodeColumns, own.Where(setting => setting.IsOfSql).Select(CreateNodeRow))
             .Heading("Akka settings")
             .Text("Keys that begin with `akka.` override [the node's settings for Akka.NET](../../src/broker/Host/Actors/reference.conf).");
     }
@@ -56,46 +56,46 @@ internal static partial class SettingPages
             value of a [broker setting](settings.md#broker-settings). Where there are several, the first one that is set counts.
             """)
         .Heading("Topic settings")
-        .Table(["Setting", "Default", "Values", "Inherits", "Description"], InheritingRowsOf(SettingTable.Topic))
+        .Table(["Setting", "Default", "Values", "Inherits", "Description"], CreateInheritingRows(SettingTable.Topic))
         .Heading("Group settings")
-        .Table(["Setting", "Default", "Values", "Inherits", "Description"], InheritingRowsOf(SettingTable.Group))
+        .Table(["Setting", "Default", "Values", "Inherits", "Description"], CreateInheritingRows(SettingTable.Group))
         .Heading("Client metrics settings")
         .Text("These belong to a subscription to [the metrics of clients](../operate/monitoring.md), and are set with `kafka-client-metrics`.")
         .Table(
             ["Setting", "Default", "Values", "Description"],
             Sorted(SettingTable.ClientMetrics.All).Select(setting => new[]
             {
-                Code(setting.Name), ValueOf(setting.Default), ValuesOf(setting), TextOf(Describe(SettingTable.ClientMetrics, setting)),
+                Code(setting.Name), FormatValue(setting.Default), FormatValidValues(setting), FormatDescription(Describe(SettingTable.ClientMetrics, setting)),
             }));
 
     private static IEnumerable<SettingDefinition> Sorted(IEnumerable<SettingDefinition> settings) =>
         settings.OrderBy(setting => setting.Name, StringComparer.Ordinal);
 
-    private static NodeSetting SettingOf(ServicePort port) =>
+    private static NodeSetting CreatePortSetting(ServicePort port) =>
         new(port.Setting, $"{Code($"{port.DefaultAddress}")}{port.DefaultCondition}", $"Where {port.Help}; `none` turns it off.");
 
-    private static string[] RowOf(NodeSetting setting) => [Code(setting.Name), setting.Default, setting.Description];
+    private static string[] CreateNodeRow(NodeSetting setting) => [Code(setting.Name), setting.Default, setting.Description];
 
-    private static string[] BrokerRowOf(SettingDefinition setting)
+    private static string[] CreateBrokerRow(SettingDefinition setting)
     {
         var description = Describe(SettingTable.Broker, setting);
-        var reported = setting.Default is null ? "" : $" ({ValueOf(setting.Default)})";
-        var @default = description.UnsetValue is { } value ? Code(value) + reported : ValueOf(setting.Default);
-        return [Code(setting.Name), @default, ValuesOf(setting), ScopeOf(setting.Name), TextOf(description)];
+        var reported = setting.Default is null ? "" : $" ({FormatValue(setting.Default)})";
+        var @default = description.UnsetValue is { } value ? Code(value) + reported : FormatValue(setting.Default);
+        return [Code(setting.Name), @default, FormatValidValues(setting), DescribeDynamicScope(setting.Name), FormatDescription(description)];
     }
 
-    private static string[] RowWithoutEffect(SettingDefinition setting) => [Code(setting.Name), ValueOf(setting.Default), "none"];
+    private static string[] RowWithoutEffect(SettingDefinition setting) => [Code(setting.Name), FormatValue(setting.Default), "none"];
 
-    private static IEnumerable<string[]> InheritingRowsOf(SettingTable table) => Sorted(table.All).Select(setting => new[]
+    private static IEnumerable<string[]> CreateInheritingRows(SettingTable table) => Sorted(table.All).Select(setting => new[]
     {
-        Code(setting.Name), ValueOf(setting.Default), ValuesOf(setting), string.Join(", ", setting.BrokerSynonyms.Select(Code)),
-        TextOf(Describe(table, setting)),
+        Code(setting.Name), FormatValue(setting.Default), FormatValidValues(setting), string.Join(", ", setting.BrokerSynonyms.Select(Code)),
+        FormatDescription(Describe(table, setting)),
     });
 
     private static SettingDescription Describe(SettingTable table, SettingDefinition setting) =>
         SettingDescriptions.Find(table, setting.Name) ?? throw new InvalidOperationException($"Descriptions.table lacks {setting.Name}.");
 
-    private static string ScopeOf(string name) => name switch
+    private static string DescribeDynamicScope(string name) => name switch
     {
         _ when DynamicBrokerSettings.NeedsListenerPrefix(name) => "per listener",
         _ when !DynamicBrokerSettings.Contains(name) || SettingsWithoutEffect.ExplainAtRunTime(name, isOfOneBroker: false) is not null => "no",
@@ -105,9 +105,9 @@ internal static partial class SettingPages
         _ => "yes",
     };
 
-    private static string ValueOf(string? value) => string.IsNullOrEmpty(value) ? "" : Code(value);
+    private static string FormatValue(string? value) => string.IsNullOrEmpty(value) ? "" : Code(value);
 
-    private static string ValuesOf(SettingDefinition setting)
+    private static string FormatValidValues(SettingDefinition setting)
     {
         var type = setting.Type.ToString().ToLowerInvariant();
         if (setting.Valid.Split(' ') is ["in" or "in-any-case", var members])
@@ -125,7 +125,7 @@ internal static partial class SettingPages
     }
 
     /// <summary>Descriptions are plain text, because clients get them too. Here the names in them become code.</summary>
-    private static string TextOf(SettingDescription description) => string.Concat(
+    private static string FormatDescription(SettingDescription description) => string.Concat(
         Name().Split(description.Text).Select((part, index) => index % 2 == 1 ? Code(part) : Escape(part)));
 
     [GeneratedRegex(@"(\b[a-z]+(?:\.[A-Za-z][\w-]*)+(?:=\w+)?|\b__\w+|\$\{[^}]*\})")]

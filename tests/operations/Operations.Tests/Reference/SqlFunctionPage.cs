@@ -10,9 +10,9 @@ internal static class SqlFunctionPage
     public static async Task<ReferencePage> CreateAsync(HttpClient server)
     {
         var functions = (await RunAsync(server, "SHOW FUNCTIONS;"))[0]!["functions"]!.AsArray()
-            .Select(function => (Name: (string)function!["name"]!, Section: SectionOf(function))).ToList();
+            .Select(function => (Name: (string)function!["name"]!, Section: GetSectionTitle(function))).ToList();
         var described = await RunAsync(server, string.Concat(functions.Select(function => $"DESCRIBE FUNCTION {function.Name};")));
-        var rows = described.ToDictionary(function => (string)function!["name"]!, function => RowOf(function!));
+        var rows = described.ToDictionary(function => (string)function!["name"]!, function => CreateRow(function!));
         var page = new ReferencePage("SQL functions").Text("""
             These are the functions of [SQL statements](../sql/statements.md), which `SHOW FUNCTIONS` and `DESCRIBE FUNCTION` also list.
             [Pitfalls](../sql/pitfalls.md) has their limits and differences from ksqlDB. PostgreSQL clients have
@@ -37,7 +37,7 @@ internal static class SqlFunctionPage
         return JsonNode.Parse(body)!.AsArray();
     }
 
-    private static string SectionOf(JsonNode function) => (string)function["category"]! switch
+    private static string GetSectionTitle(JsonNode function) => (string)function["category"]! switch
     {
         "CONVERSIONS" => "Conversion functions",
         "DATE / TIME" => "Date and time functions",
@@ -45,14 +45,14 @@ internal static class SqlFunctionPage
         var category => $"{category[0]}{category[1..].ToLowerInvariant()} functions",
     };
 
-    private static string[] RowOf(JsonNode function) =>
+    private static string[] CreateRow(JsonNode function) =>
     [
         Code((string)function["name"]!),
         Escape((string)function["description"]!),
-        string.Join("<br>", function["functions"]!.AsArray().Select(signature => SignatureOf(signature!))),
+        string.Join("<br>", function["functions"]!.AsArray().Select(signature => FormatSignature(signature!))),
     ];
 
-    private static string SignatureOf(JsonNode signature)
+    private static string FormatSignature(JsonNode signature)
     {
         var parameters = signature["arguments"]!.AsArray()
             .Select(parameter => $"{parameter!["name"]} {parameter["type"]}{((bool)parameter["isVariadic"]! ? "..." : "")}".Trim());

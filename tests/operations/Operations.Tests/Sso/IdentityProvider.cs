@@ -40,7 +40,7 @@ public sealed class IdentityProvider : IAsyncDisposable
         _application.UseAuthentication();
         _application.Map("/authorize", AskUserAsync);
         _application.Map("/verify", AskUserAsync);
-        _application.Map("/token", IssueAsync);
+        _application.Map("/token", IssueTokenAsync);
         _application.Map("/end", async context =>
         {
             Events.Add($"logout {(await context.AuthenticateAsync(Scheme)).Principal?.GetClaim("sub")}");
@@ -125,7 +125,7 @@ public sealed class IdentityProvider : IAsyncDisposable
         await context.SignInAsync(Scheme, principal, new() { RedirectUri = "/verify" });
     }
 
-    private async Task IssueAsync(HttpContext context)
+    private async Task IssueTokenAsync(HttpContext context)
     {
         var request = context.GetOpenIddictServerRequest()!;
         var principal = (await context.AuthenticateAsync(Scheme)).Principal!;

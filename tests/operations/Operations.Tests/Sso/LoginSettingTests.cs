@@ -31,7 +31,7 @@ public sealed class LoginSettingTests : IDisposable
     {
         var store = new LoginStore(Path.Combine(_folder.FullName, "logins.json"), TimeProvider.System);
         await store.SaveAsync(Login);
-        var given = new ClientSettings(UserFiles.SettingsOf(file));
+        var given = new ClientSettings(UserFiles.ParseProperties(file));
         var security = given.WithLogin(store, server).Security;
         if (isUsed)
         {
@@ -75,7 +75,7 @@ public sealed class LoginSettingTests : IDisposable
     public async Task A_file_with_an_issuer_asks_for_the_login_and_a_truststore_implies_TLS(string server, string file, bool hasTls)
     {
         var store = new LoginStore(Path.Combine(_folder.FullName, "logins.json"), TimeProvider.System);
-        var security = new ClientSettings(UserFiles.SettingsOf($"oidc.issuer=https://id.example\n{file}")).WithLogin(store, server).Security;
+        var security = new ClientSettings(UserFiles.ParseProperties($"oidc.issuer=https://id.example\n{file}")).WithLogin(store, server).Security;
         Assert.Equal(hasTls, security.Tls is not null);
         var failure = await Assert.ThrowsAsync<LoginRefusedException>(async () => await security.Sasl!.Token!(default));
         Assert.Contains("'milena login'", failure.Message, StringComparison.Ordinal);

@@ -50,9 +50,9 @@ public sealed partial class SingleSignOnTests
         var time = new FakeTimeProvider(DateTimeOffset.UtcNow);
         var store = new LoginStore(LoginFile, time);
         var login = await MakeRenewalDueAsync();
-        Assert.Equal(login.Token, await store.TokenAsync(login));
+        Assert.Equal(login.Token, await store.GetTokenAsync(login));
         time.SetUtcNow(login.ExpiresAt);
-        Assert.Matches("cannot be renewed", (await Assert.ThrowsAsync<CommandException>(() => store.TokenAsync(login))).Message);
+        Assert.Matches("cannot be renewed", (await Assert.ThrowsAsync<CommandException>(() => store.GetTokenAsync(login))).Message);
 
         Provider.IsDown = false;
         await Provider.RevokeAsync("dora");
@@ -73,15 +73,15 @@ public sealed partial class SingleSignOnTests
         Skip.IfNot(OperatingSystem.IsLinux(), "Only on Linux does a variable move the user's files.");
         Provider.Groups[user] = ["sales"];
         var lines = new Recorded<string>();
-        using var program = new RunningProgram(Command($"login --issuer {Provider.Issuer} {options}"), lines.Add);
+        using var program = new RunningProgram(CreateStartInfo($"login --issuer {Provider.Issuer} {options}"), lines.Add);
         var prompt = await lines.FirstAsync(_ => true);
         Assert.StartsWith($"Open {Provider.Issuer}", prompt, StringComparison.Ordinal);
         await SsoFixture.ConfirmAsync(await browser.OpenAsync(prompt.Split(' ')[1]), user);
         return (await Task.Run(program.WaitForExit), program.Text);
     }
 
-    private Task<ProgramResult> RunAsync(string command) => ExternalProgram.RunAsync(Command(command));
+    private Task<ProgramResult> RunAsync(string command) => ExternalProgram.RunAsync(CreateStartInfo(command));
 
-    private ProcessStartInfo Command(string command) =>
+    private ProcessStartInfo CreateStartInfo(string command) =>
         new(NodeProcess.Program, command.Split(' ')) { Environment = { ["XDG_DATA_HOME"] = _home.FullName, ["MILENA_SERVER"] = sso.Node.Address } };
 }

@@ -37,10 +37,10 @@ public sealed class DeadLetterTests(ConsoleFixture console)
             new(AclResourceType.Topic, "letters", "User:vera", AclOperation.Read),
         ]);
         await node.Client.Admin.EnsureTopicsAsync([new NewTopic("orders", 3), new NewTopic("letters")]);
-        KeyValuePair<string, byte[]?>[] headers = [new("h", [0xFF, 0]), new("h", null), new("h", []), Context("topic", "earlier")];
+        KeyValuePair<string, byte[]?>[] headers = [new("h", [0xFF, 0]), new("h", null), new("h", []), CreateErrorHeader("topic", "earlier")];
         await node.Client.Producer.SendAsync("orders", [0xFE], [0, 0xFF], headers, partition: 2);
         using var http = new HttpClient { DefaultRequestHeaders = { Authorization = new("Basic", Convert.ToBase64String("ada:secret"u8)) } };
-        await new ConnectorAdministration(http, node.Connect).CreateAsync(SettingsOf(
+        await new ConnectorAdministration(http, node.Connect).CreateAsync(ParseSettings(
             "name=export", "connector.class=HttpSink", $"http.url={service.Address}", "topics=orders", "value.converter=JsonConverter",
             "key.converter=ByteArrayConverter", "errors.tolerance=all", "errors.deadletterqueue.topic.name=letters",
             "errors.deadletterqueue.context.headers.enable=true"));
@@ -87,7 +87,7 @@ public sealed class DeadLetterTests(ConsoleFixture console)
     [InlineData("topics.regex=use", "used", "export", null)]
     public async Task A_header_chooses_only_among_the_topics_of_the_connector(string topics, string? origin, string connector, string? target)
     {
-        var sink = await RejectAsync(topics, origin is null ? [] : [Context("topic", origin), Context("connector.name", connector)]);
+        var sink = await WriteDeadLetterAsync(topics, origin is null ? [] : [CreateErrorHeader("topic", origin), CreateErrorHeader("connector.name", connector)]);
         var queue = new DeadLetterQueue(console.Client, sink);
         var letter = (await queue.ListAsync(null, [])).Letters[0];
 
@@ -99,8 +99,8 @@ public sealed class DeadLetterTests(ConsoleFixture console)
     public async Task Secrets_masks_and_read_only_mode_hold()
     {
         await console.Client.Admin.CreateTopicAsync("dead-cards");
-        var sink = await RejectAsync(
-            "topics=dead-cards", [Context("topic", "dead-cards"), Context("connector.name", "export"), Context("exception.message", "4111 hunter2")]);
+        var sink = await WriteDeadLetterAsync(
+            "topics=dead-cards", [CreateErrorHeader("topic", "dead-cards"), CreateErrorHeader("connector.name", "export"), CreateErrorHeader("exception.message", "4111 hunter2")]);
         var letter = (await new DeadLetterQueue(console.Client, sink).ListAsync(null, ["pin"])).Letters[0];
         Assert.Equal("4111 [hidden]", letter.Cause);
 
@@ -116,16 +116,16 @@ public sealed class DeadLetterTests(ConsoleFixture console)
         Assert.Contains("read-only", error.Message, StringComparison.Ordinal);
     }
 
-    private static KeyValuePair<string, byte[]?> Context(string name, string value) => new($"__connect.errors.{name}", Encoding.UTF8.GetBytes(value));
+    private static KeyValuePair<string, byte[]?> CreateErrorHeader(string name, string value) => new($"__connect.errors.{name}", Encoding.UTF8.GetBytes(value));
 
-    private static Dictionary<string, string?> SettingsOf(params string[] settings) =>
+    private static Dictionary<string, string?> ParseSettings(params string[] settings) =>
         settings.Select(setting => setting.Split('=', 2)).ToDictionary(parts => parts[0], parts => (string?)parts[1]);
 
     /// <summary>Writes a dead letter, and returns its sink as Kafka's worker describes one.</summary>
-    private async Task<ConnectorDetails> RejectAsync(string topics, KeyValuePair<string, byte[]?>[] headers)
+    private async Task<ConnectorDetails> WriteDeadLetterAsync(string topics, KeyValuePair<string, byte[]?>[] headers)
     {
         await console.Client.Producer.SendAsync("dead-letters", null, """{"card":4111}"""u8.ToArray(), headers, partition: 0);
         var status = ConnectorStatus.Of(JsonNode.Parse("""{"name":"export","type":"sink","connector":{"state":"RUNNING"}}""")!);
-        return new ConnectorDetails(status, SettingsOf(topics, "errors.deadletterqueue.topic.name=dead-letters", "pin=hunter2"), ["used"]);
+        return new ConnectorDetails(status, ParseSettings(topics, "errors.deadletterqueue.topic.name=dead-letters", "pin=hunter2"), ["used"]);
     }
 }

@@ -49,20 +49,20 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
         }
 
         string[] sink = ["topics=orders", "key.converter=StringConverter", "value.converter.schemas.enable=false"];
-        await CreateAsync(
+        await CreateConnectorAsync(
             "store",
             [
                 .. sink, "connector.class=S3SinkConnector", "s3.bucket.name=orders", $"store.url=http://{_servers.Away}", "flush.size=1",
                 "aws.access.key.id=key", "aws.secret.access.key=secret", "format.class=io.confluent.connect.s3.format.json.JsonFormat",
             ]);
-        await CreateAsync("database", ["connector.class=JdbcSourceConnector", $"connection.url=jdbc:postgresql://{_servers.Away}/shop?user=u"]);
-        await CreateAsync(
+        await CreateConnectorAsync("database", ["connector.class=JdbcSourceConnector", $"connection.url=jdbc:postgresql://{_servers.Away}/shop?user=u"]);
+        await CreateConnectorAsync(
             "password",
             [
                 .. sink, "connector.class=JdbcSinkConnector", $"connection.url=jdbc:postgresql://{_servers.Rejecting}/shop", "connection.user=shop",
                 "connection.password=wrong", "auto.create=true",
             ]);
-        await CreateAsync(
+        await CreateConnectorAsync(
             "schema",
             [
                 .. sink, "connector.class=FileStreamSinkConnector", $"file={Path.Combine(_certificates.Folder, "out")}",
@@ -78,7 +78,7 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
 
         var certificate = "warning: The certificate of the listener PLAINTEXT of broker 1 expires";
         var late = "warning: The group billing has no members";
-        await AllSayAsync(
+        await WaitUntilAllViewsShowAsync(
             page,
             "serious: The connector store is retrying since",
             "serious: The connector database is retrying since",
@@ -88,7 +88,7 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
             "serious: The query CSAS_COPY_. has failed",
             certificate,
             late);
-        Assert.DoesNotContain("connect-password", await DoctorAsync());
+        Assert.DoesNotContain("connect-password", await RunDoctorAsync());
 
         // A fixed fault disappears from every view. A full disk comes last, because it refuses the records of connectors too.
         await RunAsync("connect", "delete", "store", "database", "password", "--yes", "--worker", $"{_node.Connect}");
@@ -97,10 +97,10 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
         await Wait.UntilAsync(
             async () => (await _http.GetStringAsync($"{_node.Health}metrics")).Contains("status=\"paused\"} 1", StringComparison.Ordinal),
             () => "the metrics call the query paused");
-        await AllSayAsync(page, certificate, late, "warning: The group connect-password has no members");
+        await WaitUntilAllViewsShowAsync(page, certificate, late, "warning: The group connect-password has no members");
         (await client.Admin.DeleteGroupsAsync(["billing", "connect-password"])).ThrowIfFailed();
         await client.Admin.AlterConfigAsync(ConfigResource.Broker(1), DiskReserve.Setting, $"{1L << 60}");
-        await AllSayAsync(page, "serious: Broker 1 refuses records", certificate);
+        await WaitUntilAllViewsShowAsync(page, "serious: Broker 1 refuses records", certificate);
 
         await page.Context.CloseAsync();
     }
@@ -113,7 +113,7 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
     }
 
     /// <summary>The findings in order. Those of the machine's real disk are left out, and so are figures that change between two looks.</summary>
-    private static List<string> Steady(IEnumerable<string> findings) =>
+    private static List<string> NormalizeFindings(IEnumerable<string> findings) =>
     [
         .. findings.Where(finding => !finding.Contains(": The volume of ", StringComparison.Ordinal))
             .Select(finding => FreeSpace().Replace(finding, "some MiB free"))
@@ -150,13 +150,13 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
         "milena.alerts.interval-ms=500",
         "milena.alerts.hold-ms=0");
 
-    private Task<string> DoctorAsync()
+    private Task<string> RunDoctorAsync()
     {
         var settings = $"security.protocol=SSL\nssl.truststore.location={_certificates.Authority.Replace('\\', '/')}";
         return RunAsync("doctor", "--server", _node.Address, "--config", _certificates.Write("client.properties", settings));
     }
 
-    private async Task CreateAsync(string name, string[] settings)
+    private async Task CreateConnectorAsync(string name, string[] settings)
     {
         var config = settings.Select(setting => setting.Split('=', 2)).GroupBy(items => items[0])
             .ToDictionary(group => group.Key, group => group.Last()[1]);
@@ -165,16 +165,16 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
     }
 
     /// <summary>Waits until the result has these findings and no others, and every place shows it word for word.</summary>
-    private async Task AllSayAsync(IPage page, params string[] patterns)
+    private async Task WaitUntilAllViewsShowAsync(IPage page, params string[] patterns)
     {
         // Only the webhook announces changes. The other views are polled.
-        await _alerted.WhenAsync(() => Matches(Steady(_firing.Values)), () => string.Join('\n', _firing.Values), string.Join("; ", patterns));
+        await _alerted.WhenAsync(() => Matches(NormalizeFindings(_firing.Values)), () => string.Join('\n', _firing.Values), string.Join("; ", patterns));
         var seen = "";
         await Wait.UntilAsync(
             async () =>
             {
                 var ready = JsonNode.Parse(await _http.GetStringAsync($"{_node.Health}health/ready"))!["warnings"]?.AsArray() ?? [];
-                var result = Steady(ready.Select(node => (string)node!));
+                var result = NormalizeFindings(ready.Select(node => (string)node!));
                 seen = $"/health/ready:\n{string.Join('\n', result)}";
                 if (!Matches(result))
                 {
@@ -183,25 +183,25 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
 
                 bool Agrees(string place, IEnumerable<string> findings, IEnumerable<string> expected)
                 {
-                    seen += $"\n{place}:\n{string.Join('\n', Steady(findings))}";
-                    return Steady(findings).SequenceEqual(expected);
+                    seen += $"\n{place}:\n{string.Join('\n', NormalizeFindings(findings))}";
+                    return NormalizeFindings(findings).SequenceEqual(expected);
                 }
 
-                if (!Agrees("webhook", _firing.Values, result) || !Agrees("metrics", await MetricsAsync(), result))
+                if (!Agrees("webhook", _firing.Values, result) || !Agrees("metrics", await ReadMetricFindingsAsync(), result))
                 {
                     return false;
                 }
 
                 var status = Lines(await RunAsync("connect", "status", "--worker", $"{_node.Connect}"));
                 // The doctor adds what it thinks of the machine and of the setup.
-                var doctor = Lines(await DoctorAsync())
+                var doctor = Lines(await RunDoctorAsync())
                     .Where(line => !Regex.IsMatch(line, @"^(notice: |\w+: (A process may|The machine has))"));
-                var alerts = await PageAsync(page, "alerts");
-                var overview = await PageAsync(page, "");
+                var alerts = await ReadPageFindingsAsync(page, "alerts");
+                var overview = await ReadPageFindingsAsync(page, "");
                 return Agrees("connect status", status.Where(line => line.Contains(": ")), result.Where(text => text.Contains("The connector")))
                     && Agrees("doctor", doctor, result)
                     && Agrees("alerts", alerts, result)
-                    && Agrees("overview", overview, result.Intersect(Steady(overview)))
+                    && Agrees("overview", overview, result.Intersect(NormalizeFindings(overview)))
                     && overview is [var worst, ..] && worst == alerts[0];
             },
             () => $"all places say {string.Join("; ", patterns)}\n{seen}");
@@ -210,13 +210,13 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
             findings.Count == patterns.Length && patterns.All(pattern => findings.Exists(finding => Regex.IsMatch(finding, $"^{pattern}")));
     }
 
-    private async Task<List<string>> MetricsAsync() =>
+    private async Task<List<string>> ReadMetricFindingsAsync() =>
     [
         .. AlertMetric().Matches(await _http.GetStringAsync($"{_node.Health}metrics"))
             .Select(match => Regex.Unescape($"{match.Groups["danger"]}: {match.Groups["problem"]} {match.Groups["remedy"]}")),
     ];
 
-    private async Task<string[]> PageAsync(IPage page, string path)
+    private async Task<string[]> ReadPageFindingsAsync(IPage page, string path)
     {
         await page.GotoAsync($"{_node.Console}{path}");
         await page.WhenInteractiveAsync();

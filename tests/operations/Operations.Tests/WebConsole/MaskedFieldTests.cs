@@ -77,11 +77,11 @@ public sealed class MaskedFieldTests(ConsoleFixture console)
         await sql.ExecuteAsync("show streams;");
         foreach (var statement in new[] { "PRINT people;", "SHOW TOPICS; /* SHOW */ CREATE STREAM copy AS SELECT * FROM people;" })
         {
-            await RejectedAsync<SqlClientException>(() => sql.ExecuteAsync(statement));
+            await AssertRejectedAsync<SqlClientException>(() => sql.ExecuteAsync(statement));
         }
 
-        await RejectedAsync<SqlClientException>(() => sql.OpenQueryAsync("SELECT * FROM people;"));
-        await RejectedAsync<ServiceException>(
+        await AssertRejectedAsync<SqlClientException>(() => sql.OpenQueryAsync("SELECT * FROM people;"));
+        await AssertRejectedAsync<ServiceException>(
             () => new ConnectorAdministration(session.Http, console.Connect).PreviewAsync("any", new Dictionary<string, string?>()));
     }
 
@@ -99,7 +99,7 @@ public sealed class MaskedFieldTests(ConsoleFixture console)
         }
     }
 
-    private static async Task RejectedAsync<T>(Func<Task> request)
+    private static async Task AssertRejectedAsync<T>(Func<Task> request)
         where T : Exception =>
         Assert.Contains("masks fields for you", (await Assert.ThrowsAnyAsync<T>(request)).Message, StringComparison.Ordinal);
 }

@@ -29,7 +29,7 @@ public sealed class MirrorPageTests(ConsoleFixture console)
         await client.Admin.StartMirrorAsync(
             "old", new Dictionary<string, string> { ["bootstrap.servers"] = console.Address, ["topics"] = "mirrored", ["switch.quiet.ms"] = "100" });
         using var http = new HttpClient { BaseAddress = node.Health };
-        await UntilAsync(http, "metrics", "milena_mirror_lag_records{mirror=\"old\",topic=\"mirrored\"} 0\n");
+        await WaitForTextAsync(http, "metrics", "milena_mirror_lag_records{mirror=\"old\",topic=\"mirrored\"} 0\n");
 
         await page.GotoAsync(new Uri(address, "flow").AbsoluteUri);
         await Expect(page.GetByRole(AriaRole.Link, new() { NameRegex = new($"^old ?Mirror of {console.Address}") })).ToBeVisibleAsync();
@@ -40,7 +40,7 @@ public sealed class MirrorPageTests(ConsoleFixture console)
         await page.GetByRole(AriaRole.Link, new() { Name = $"Mirror old of {console.Address}" }).ClickAsync();
         var row = page.GetByRole(AriaRole.Row, new() { Name = "mirrored" }).First;
         await Expect(row).ToContainTextAsync(new Regex(@"In sync\s*0\s*< 1 s"));
-        await ShowsWithoutButtonsAsync(node);
+        await AssertReadOnlyConsoleHasNoButtonsAsync(node);
 
         var dialog = page.GetByRole(AriaRole.Dialog);
         foreach (var (action, state) in new[] { ("Pause", "Paused"), ("Resume", "In sync") })
@@ -57,9 +57,9 @@ public sealed class MirrorPageTests(ConsoleFixture console)
         await client.SendAsync("mirrored", "key", "written here");
 
         await console.Client.SendAsync("mirrored", "key", "left behind");
-        await UntilAsync(http, "metrics", "milena_alert{id=\"IncompleteMirrors old back notes\",danger=\"serious\"} 1\n");
+        await WaitForTextAsync(http, "metrics", "milena_alert{id=\"IncompleteMirrors old back notes\",danger=\"serious\"} 1\n");
         // Any status but 200 would throw: the node stays ready.
-        await UntilAsync(http, "health/ready", "The mirror old warns of mirrored");
+        await WaitForTextAsync(http, "health/ready", "The mirror old warns of mirrored");
         await page.GotoAsync(address.AbsoluteUri);
         await Expect(page.Locator(".finding", new() { HasText = "The mirror old warns of mirrored" }).GetByRole(AriaRole.Link))
             .ToHaveAttributeAsync("href", "mirrors?name=old");
@@ -68,7 +68,7 @@ public sealed class MirrorPageTests(ConsoleFixture console)
 
     private static ILocator Button(IPage page, string name) => page.GetByRole(AriaRole.Button, new() { Name = name, Exact = true });
 
-    private static Task UntilAsync(HttpClient http, string path, string text)
+    private static Task WaitForTextAsync(HttpClient http, string path, string text)
     {
         var response = "";
         return Wait.UntilAsync(
@@ -80,7 +80,7 @@ public sealed class MirrorPageTests(ConsoleFixture console)
             () => $"{text} in {response}");
     }
 
-    private async Task ShowsWithoutButtonsAsync(ServiceNode node)
+    private async Task AssertReadOnlyConsoleHasNoButtonsAsync(ServiceNode node)
     {
         await using var client = MilenaClient.Connect(new ReadOnlyTransport(new TcpTransport()), node.Address);
         await using var server = await ConsoleServer.BindAsync(new IPEndPoint(IPAddress.Loopback, 0));

@@ -28,15 +28,15 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
     private MockHttpServer _service = null!;
     private MilenaClient _client = null!;
 
-    private string Worker => $"http://{At(0)}";
+    private string Worker => $"http://{GetServiceAddress(0)}";
 
-    private string Sql => $"http://{At(1)}";
+    private string Sql => $"http://{GetServiceAddress(1)}";
 
-    private string Metrics => $"http://{At(3)}";
+    private string Metrics => $"http://{GetServiceAddress(3)}";
 
     private string[] AtWorker => ["--worker", Worker, "--config", PathOf("login")];
 
-    private string[] AtCluster => [.. AtWorker, "--server", _node.Address, "--sql", Sql, "--registry", $"http://{At(4)}"];
+    private string[] AtCluster => [.. AtWorker, "--server", _node.Address, "--sql", Sql, "--registry", $"http://{GetServiceAddress(4)}"];
 
     public async Task InitializeAsync()
     {
@@ -50,7 +50,7 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
         await File.WriteAllTextAsync(PathOf("login"), "basic.auth.user.info=ada:wonderland");
         await File.WriteAllTextAsync(PathOf("provided"), $"key={Secret}-provided");
         await Task.Run(() => _node.Start(
-            "--connect-listen", At(0), "--sql-listen", At(1), "--console-listen", At(2), "--metrics-listen", At(3), "--registry-listen", At(4),
+            "--connect-listen", GetServiceAddress(0), "--sql-listen", GetServiceAddress(1), "--console-listen", GetServiceAddress(2), "--metrics-listen", GetServiceAddress(3), "--registry-listen", GetServiceAddress(4),
             "--set", "milena.http.authentication=basic",
             "--set", "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required "
                 + "user_ada=\"wonderland\" user_vera=\"wonderland\";",
@@ -66,7 +66,7 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
         await _client.Admin.CreateAclsAsync([new(AclResourceType.Cluster, "kafka-cluster", "User:vera", AclOperation.Describe)]);
         await _client.Admin.EnsureTopicsAsync([new NewTopic("orders"), new NewTopic("letters")]);
         await _client.SendAsync("orders", "1", "{}");
-        await CreateAsync(
+        await CreateConnectorAsync(
             "feed", "connector.class=HttpSource", "kafka.topic=feed", $"http.request.url={_service.Address}busy?api_key={Secret}-url",
             $"http.request.headers=Authorization: Bearer {Secret}-header", "http.request.method=POST",
             $$"""http.request.body={"password":"{{Secret}}-body"}""", $"http.request.headers.sensitive=X-Pin: {Secret}-declared");
@@ -90,8 +90,8 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
             $"headers=X-Shop:${{file:{PathOf("provided")}:key}}", $"sensitive.headers=X-Pin:{Secret}-declared|X-Other:{Secret}-other",
         ];
         var refusing = $"http.url={_service.Address}?api_key={Secret}%2Burl";
-        await CreateAsync("failing", [.. sink, refusing]);
-        await CreateAsync(
+        await CreateConnectorAsync("failing", [.. sink, refusing]);
+        await CreateConnectorAsync(
             "dropping",
             [
                 .. sink, refusing, "errors.tolerance=all", "errors.deadletterqueue.topic.name=letters",
@@ -109,16 +109,16 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
         await SearchCommandsAsync();
         await using var letters = _client.CreateConsumer<string, string>(["letters"], group: null);
         var letter = (await letters.NextBatchAsync(Wait.Token()))[0];
-        Search("a dead letter", string.Join('\n', letter.Headers.Select(header => Encoding.UTF8.GetString(header.Value!))), Quote);
-        Search("the log", _node.Output, Quote);
+        AssertNoSecret("a dead letter", string.Join('\n', letter.Headers.Select(header => Encoding.UTF8.GetString(header.Value!))), Quote);
+        AssertNoSecret("the log", _node.Output, Quote);
 
-        var page = await browser.OpenAsync($"http://ada:wonderland@{At(2)}/assets/milena.svg");
+        var page = await browser.OpenAsync($"http://ada:wonderland@{GetServiceAddress(2)}/assets/milena.svg");
         (string, string)[] lists = [("connectors", "dropping"), ("connector/dead-letters?name=dropping", Quote)];
         foreach (var (path, shown) in _connectors.Keys.Select(name => ($"connector?name={name}", "••••••")).Concat(lists))
         {
-            await page.GotoAsync($"http://{At(2)}/{path}");
+            await page.GotoAsync($"http://{GetServiceAddress(2)}/{path}");
             await Expect(page.Locator("body")).ToContainTextAsync(shown);
-            Search(path, await page.ContentAsync());
+            AssertNoSecret(path, await page.ContentAsync());
         }
     }
 
@@ -148,7 +148,7 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
     }
 
     /// <param name="expected">Shows that the output is the wanted one, and not an error.</param>
-    private static void Search(string output, string text, string expected = "")
+    private static void AssertNoSecret(string output, string text, string expected = "")
     {
         Assert.False(text.Contains(Secret, StringComparison.Ordinal), $"{output} has a secret: {text}");
         Assert.True(text.Contains(expected, StringComparison.Ordinal), $"{output} lacks '{expected}': {text}");
@@ -173,17 +173,17 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
                 var text = await SendAsync(
                     "vera", "GET", $"{url.Replace("{logger}", "root")}?expand=info&expand=status&rates=true&describe=true");
                 Assert.DoesNotContain("error_code", text, StringComparison.Ordinal);
-                Search(path, text);
+                AssertNoSecret(path, text);
             }
 
-            Search("validation", await SendAsync("ada", "PUT", $"{Worker}/connector-plugins/{plugin}/config/validate", settings), "[hidden]");
-            Search("DESCRIBE", await SendAsync("vera", "POST", $"{Sql}/ksql", new { ksql = $"DESCRIBE CONNECTOR `{name}`;" }), plugin);
+            AssertNoSecret("validation", await SendAsync("ada", "PUT", $"{Worker}/connector-plugins/{plugin}/config/validate", settings), "[hidden]");
+            AssertNoSecret("DESCRIBE", await SendAsync("vera", "POST", $"{Sql}/ksql", new { ksql = $"DESCRIBE CONNECTOR `{name}`;" }), plugin);
         }
 
-        Search("SHOW", await SendAsync("vera", "POST", $"{Sql}/ksql", new { ksql = "SHOW CONNECTORS; SHOW PROPERTIES;" }), "ksql.service.id");
-        Search("preview", await SendAsync("ada", "POST", $"{Worker}/connector-plugins/HttpSource/preview", _connectors["feed"]));
-        Search("readiness", await SendAsync("vera", "GET", $"{Metrics}/health/ready"));
-        Search("metrics", await SendAsync("vera", "GET", $"{Metrics}/metrics"), "kafka_");
+        AssertNoSecret("SHOW", await SendAsync("vera", "POST", $"{Sql}/ksql", new { ksql = "SHOW CONNECTORS; SHOW PROPERTIES;" }), "ksql.service.id");
+        AssertNoSecret("preview", await SendAsync("ada", "POST", $"{Worker}/connector-plugins/HttpSource/preview", _connectors["feed"]));
+        AssertNoSecret("readiness", await SendAsync("vera", "GET", $"{Metrics}/health/ready"));
+        AssertNoSecret("metrics", await SendAsync("vera", "GET", $"{Metrics}/metrics"), "kafka_");
     }
 
     private async Task SearchCommandsAsync()
@@ -192,23 +192,23 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
         {
             foreach (var format in new[] { "table", "json" })
             {
-                Search("config", await RunAsync(["connect", "config", name, "--output", format, .. AtWorker]), "[hidden]");
-                Search("status", await RunAsync(["connect", "status", name, "--output", format, .. AtWorker]), name);
+                AssertNoSecret("config", await RunAsync(["connect", "config", name, "--output", format, .. AtWorker]), "[hidden]");
+                AssertNoSecret("status", await RunAsync(["connect", "status", name, "--output", format, .. AtWorker]), name);
             }
         }
 
-        Search("doctor", await RunAsync(["doctor", "--server", _node.Address]));
-        Search("export", await RunAsync(["export", "--only", "connectors", .. AtCluster]), "bearer.token");
-        Search("bundle", await RunAsync(["debug", "bundle", PathOf("bundle.zip"), "--metrics", Metrics, .. AtCluster]));
+        AssertNoSecret("doctor", await RunAsync(["doctor", "--server", _node.Address]));
+        AssertNoSecret("export", await RunAsync(["export", "--only", "connectors", .. AtCluster]), "bearer.token");
+        AssertNoSecret("bundle", await RunAsync(["debug", "bundle", PathOf("bundle.zip"), "--metrics", Metrics, .. AtCluster]));
         await using var zip = await ZipFile.OpenReadAsync(PathOf("bundle.zip"));
         foreach (var entry in zip.Entries)
         {
             using var reader = new StreamReader(await entry.OpenAsync());
-            Search(entry.FullName, await reader.ReadToEndAsync());
+            AssertNoSecret(entry.FullName, await reader.ReadToEndAsync());
         }
     }
 
-    private async Task CreateAsync(string name, params string[] settings)
+    private async Task CreateConnectorAsync(string name, params string[] settings)
     {
         _connectors[name] = settings.Select(setting => setting.Split('=', 2)).ToDictionary(parts => parts[0], parts => parts[1]);
         var response = await SendAsync("ada", "PUT", $"{Worker}/connectors/{name}/config", _connectors[name]);
@@ -223,7 +223,7 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
         return await response.Content.ReadAsStringAsync();
     }
 
-    private string At(int index) => $"127.0.0.1:{_ports + index}";
+    private string GetServiceAddress(int index) => $"127.0.0.1:{_ports + index}";
 
     private string PathOf(string file) => Path.Combine(_folder.FullName, file);
 }

@@ -52,10 +52,10 @@ public sealed class ReadOnlyConsoleTests(ConsoleFixture console)
             new ClusterClients(client, console.Registry, console.Connect, console.Sql) { IsReadOnly = true }, ownsClient: true);
         var sql = session.OpenSql()!;
 
-        await RejectedAsync<ClientException>(() => client.Admin.DeleteTopicAsync("read-only"));
-        await RejectedAsync<ClientException>(() => client.SendAsync("read-only", "key", "value").AsTask());
-        await RejectedAsync<ServiceException>(() => new ConnectorAdministration(session.Http, console.Connect).DeleteAsync("any", default));
-        await RejectedAsync<SqlClientException>(
+        await AssertRejectedAsync<ClientException>(() => client.Admin.DeleteTopicAsync("read-only"));
+        await AssertRejectedAsync<ClientException>(() => client.SendAsync("read-only", "key", "value").AsTask());
+        await AssertRejectedAsync<ServiceException>(() => new ConnectorAdministration(session.Http, console.Connect).DeleteAsync("any", default));
+        await AssertRejectedAsync<SqlClientException>(
             () => sql.ExecuteAsync("SHOW TOPICS; /* SHOW */ CREATE STREAM ro (a INT) WITH (KAFKA_TOPIC='read-only', VALUE_FORMAT='JSON');"));
         using var body = new StringContent("""{"schema":"\"int\""}""", null, "application/json");
         using var registered = await session.Http.PostAsync(new Uri(console.Registry, "subjects/read-only-value/versions"), body);
@@ -65,7 +65,7 @@ public sealed class ReadOnlyConsoleTests(ConsoleFixture console)
         Assert.Equal("read-only", (await client.Admin.DescribeTopicAsync("read-only")).Name);
     }
 
-    private static async Task RejectedAsync<T>(Func<Task> change)
+    private static async Task AssertRejectedAsync<T>(Func<Task> change)
         where T : Exception =>
         Assert.Contains(Error, (await Assert.ThrowsAnyAsync<T>(change)).Message, StringComparison.Ordinal);
 }

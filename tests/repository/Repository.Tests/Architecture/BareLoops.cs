@@ -19,47 +19,47 @@ public static class BareLoops
             source.Contains("Task", StringComparison.Ordinal) || source.Contains("Thread", StringComparison.Ordinal));
         var project = CSharpCompilation.Create("Project", concurrent.Select(source => CSharpSyntaxTree.ParseText(source)));
         return project.SyntaxTrees.SelectMany(file => file.GetRoot().DescendantNodes())
-            .SelectMany(node => LoopsStartedBy(node, project)).Select(NameOf).Distinct();
+            .SelectMany(node => LoopsStartedBy(node, project)).Select(GetEnclosingMethodName).Distinct();
     }
 
     private static IEnumerable<SyntaxNode> LoopsStartedBy(SyntaxNode node, Compilation project) => node switch
     {
         ObjectCreationExpressionSyntax { Type: IdentifierNameSyntax { Identifier.Text: "Thread" }, ArgumentList.Arguments: [var body, ..] } =>
-            LoopsOf(body.Expression, project, blocks: true),
-        InvocationExpressionSyntax call when IsLeftAlone(call) => call.Expression.ToString() switch
+            FindLoops(body.Expression, project, blocks: true),
+        InvocationExpressionSyntax call when IsBackgroundTask(call) => call.Expression.ToString() switch
         {
             var start when start.EndsWith("Task.Run", StringComparison.Ordinal)
                 || start is "ServiceThreads.Run" or "ServiceThreads.Inherited.Run" =>
-                LoopsOf(call.ArgumentList.Arguments[0].Expression, project, blocks: false),
-            "Task.Factory.StartNew" => LoopsOf(call.ArgumentList.Arguments[0].Expression, project, blocks: true),
-            _ => LoopsOf(call, project, blocks: false),
+                FindLoops(call.ArgumentList.Arguments[0].Expression, project, blocks: false),
+            "Task.Factory.StartNew" => FindLoops(call.ArgumentList.Arguments[0].Expression, project, blocks: true),
+            _ => FindLoops(call, project, blocks: false),
         },
         MethodDeclarationSyntax { ReturnType: PredefinedTypeSyntax } asyncVoid when asyncVoid.Modifiers.Any(SyntaxKind.AsyncKeyword) =>
-            LoopsOf(asyncVoid, project, blocks: false),
+            FindLoops(asyncVoid, project, blocks: false),
         _ => [],
     };
 
-    private static bool IsLeftAlone(SyntaxNode task) => task.Parent switch
+    private static bool IsBackgroundTask(SyntaxNode task) => task.Parent switch
     {
         AssignmentExpressionSyntax { Parent: not ReturnStatementSyntax } assignment =>
             assignment.Right == task && assignment.Left.ToString()[0] is '_' or (>= 'A' and <= 'Z'),
         EqualsValueClauseSyntax { Parent: PropertyDeclarationSyntax or VariableDeclaratorSyntax { Parent.Parent: FieldDeclarationSyntax } } => true,
         ConditionalExpressionSyntax or ParenthesizedExpressionSyntax or ExpressionElementSyntax or CollectionExpressionSyntax =>
-            IsLeftAlone(task.Parent),
-        ArgumentSyntax { Parent.Parent: InvocationExpressionSyntax all } when all.Expression.ToString() == "Task.WhenAll" => IsLeftAlone(all),
+            IsBackgroundTask(task.Parent),
+        ArgumentSyntax { Parent.Parent: InvocationExpressionSyntax all } when all.Expression.ToString() == "Task.WhenAll" => IsBackgroundTask(all),
         _ => false,
     };
 
     /// <param name="blocks">Whether the work has a thread, where a loop waits without <c>await</c>.</param>
-    private static IEnumerable<SyntaxNode> LoopsOf(SyntaxNode work, Compilation project, bool blocks) => work switch
+    private static IEnumerable<SyntaxNode> FindLoops(SyntaxNode work, Compilation project, bool blocks) => work switch
     {
-        LambdaExpressionSyntax lambda => LoopsOf(lambda.Body, project, blocks),
-        MethodDeclarationSyntax method => LoopsOf(method.Body ?? method.ExpressionBody?.Expression ?? (SyntaxNode)method.ReturnType, project, blocks),
-        LocalFunctionStatementSyntax function => LoopsOf(function.Body ?? (SyntaxNode)function.ExpressionBody!.Expression, project, blocks),
-        ConditionalExpressionSyntax either => LoopsOf(either.WhenTrue, project, blocks).Concat(LoopsOf(either.WhenFalse, project, blocks)),
-        AwaitExpressionSyntax awaiting => LoopsOf(awaiting.Expression, project, blocks),
-        InvocationExpressionSyntax call => LoopsOf(call.Expression, project, blocks),
-        IdentifierNameSyntax or MemberAccessExpressionSyntax => MethodsNamedBy(work, project).SelectMany(method => LoopsOf(method, project, blocks)),
+        LambdaExpressionSyntax lambda => FindLoops(lambda.Body, project, blocks),
+        MethodDeclarationSyntax method => FindLoops(method.Body ?? method.ExpressionBody?.Expression ?? (SyntaxNode)method.ReturnType, project, blocks),
+        LocalFunctionStatementSyntax function => FindLoops(function.Body ?? (SyntaxNode)function.ExpressionBody!.Expression, project, blocks),
+        ConditionalExpressionSyntax either => FindLoops(either.WhenTrue, project, blocks).Concat(FindLoops(either.WhenFalse, project, blocks)),
+        AwaitExpressionSyntax awaiting => FindLoops(awaiting.Expression, project, blocks),
+        InvocationExpressionSyntax call => FindLoops(call.Expression, project, blocks),
+        IdentifierNameSyntax or MemberAccessExpressionSyntax => MethodsNamedBy(work, project).SelectMany(method => FindLoops(method, project, blocks)),
         BlockSyntax body => body.DescendantNodes(node => node is not (LambdaExpressionSyntax or LocalFunctionStatementSyntax))
             .Where(node => IsLoop(node, blocks)),
         _ => [],
@@ -80,7 +80,7 @@ public static class BareLoops
         if (name is IdentifierNameSyntax identifier)
         {
             return project.GetSymbolsWithName(identifier.Identifier.Text, SymbolFilter.Member)
-                .Where(member => member.ContainingType.Name == TypeOf(identifier));
+                .Where(member => member.ContainingType.Name == GetEnclosingTypeName(identifier));
         }
 
         var memberName = ((MemberAccessExpressionSyntax)name).Name.Identifier.Text;
@@ -98,7 +98,7 @@ public static class BareLoops
         declaration.GetSyntax() is MethodDeclarationSyntax method
         && (method.ReturnType.ToString() == "void" || method.ReturnType.ToString().Contains("Task", StringComparison.Ordinal)));
 
-    private static string? TypeOf(SyntaxNode node) => node.FirstAncestorOrSelf<TypeDeclarationSyntax>()?.Identifier.Text;
+    private static string? GetEnclosingTypeName(SyntaxNode node) => node.FirstAncestorOrSelf<TypeDeclarationSyntax>()?.Identifier.Text;
 
     private static bool IsLoop(SyntaxNode node, bool blocks) => node switch
     {
@@ -108,6 +108,6 @@ public static class BareLoops
         _ => false,
     };
 
-    private static string NameOf(SyntaxNode loop) =>
-        $"{TypeOf(loop)}.{loop.FirstAncestorOrSelf<MethodDeclarationSyntax>()?.Identifier.Text ?? "ctor"}";
+    private static string GetEnclosingMethodName(SyntaxNode loop) =>
+        $"{GetEnclosingTypeName(loop)}.{loop.FirstAncestorOrSelf<MethodDeclarationSyntax>()?.Identifier.Text ?? "ctor"}";
 }

@@ -13,7 +13,7 @@ public sealed class LayerTests
     public void No_project_references_a_higher_layer() => Assert.Empty(
         from project in Projects
         from used in project.Reachable.Select(SourceProject.Named)
-        where HeightOf(used) > HeightOf(project)
+        where GetLayerIndex(used) > GetLayerIndex(project)
         select $"{project} uses {used}");
 
     [Fact]
@@ -26,7 +26,7 @@ public sealed class LayerTests
     public void The_program_is_its_entry_and_its_list_of_modules() =>
         Assert.Equal(["NodeModules.cs", "Program.cs"], SourceProject.Named("Node").Sources.Select(Path.GetFileName).Order(StringComparer.Ordinal));
 
-    private static int HeightOf(SourceProject project)
+    private static int GetLayerIndex(SourceProject project)
     {
         Assert.Contains(project.Layer, Layers);
         return Array.IndexOf(Layers, project.Layer);

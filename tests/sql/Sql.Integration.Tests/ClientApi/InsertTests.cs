@@ -34,7 +34,7 @@ public sealed class InsertTests
                 "{\"target\":\"widgets\"}\n{\"ID\":\"a\",\"WEIGHT_G\":5,\"`made`\":\"2024-02-29T00:00:00.000\",\"MAKER\":{\"FULL_name\":\"Ann\"},\"RowTime\":7}\n",
                 "{\"target\":\"widgets\"}\n{\"ID\":\"b\",\"WEIGHT_G\":null}\n",
             ],
-            BodiesOf(server));
+            GetInsertBodies(server));
     }
 
     [Fact]
@@ -43,7 +43,7 @@ public sealed class InsertTests
         await using var server = await StartAsync();
         using var sql = new SqlClient(server.Address);
         Assert.Equal(2500, await sql.InsertAllAsync("widgets", Enumerable.Range(0, 2500).Select(id => new { id })));
-        var bodies = BodiesOf(server);
+        var bodies = GetInsertBodies(server);
         Assert.Equal([1000, 1000, 500], bodies.Select(body => body.Count(letter => letter == '\n') - 1));
         Assert.Equal(
             Enumerable.Range(0, 2500).Select(id => $"{{\"ID\":{id}}}"),
@@ -63,7 +63,7 @@ public sealed class InsertTests
         }
 
         Assert.Equal(2, await sql.InsertAllAsync("widgets", Rows()).InTime());
-        Assert.Equal(2, BodiesOf(server).Length);
+        Assert.Equal(2, GetInsertBodies(server).Length);
     }
 
     [Fact]
@@ -104,7 +104,7 @@ public sealed class InsertTests
         Assert.Equal(["ksql 2.0 or lower", "inserts-stream 2.0 or lower", "inserts-stream 2.0", "inserts-stream 2.0"], handler.Requests);
     }
 
-    private static string[] BodiesOf(FakeServer server) =>
+    private static string[] GetInsertBodies(FakeServer server) =>
         [.. server.Requests.Where(request => request.Path == "/inserts-stream").Select(request => request.Body)];
 
     /// <param name="acknowledgement">The whole response to an insert. Null acknowledges each row.</param>

@@ -34,8 +34,8 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
     {
         await using var sql = await SqlInTest.StartAsync(broker, $"chain{seed}_", Options);
         var random = new Random(seed);
-        var parts = await CreateAsync(sql, $"parts{seed}", random, 6000, 300, 20);
-        var others = await CreateAsync(sql, $"others{seed}", random, 0, 30, 1500);
+        var parts = await CreateStreamAsync(sql, $"parts{seed}", random, 6000, 300, 20);
+        var others = await CreateStreamAsync(sql, $"others{seed}", random, 0, 30, 1500);
         await sql.RunAsync($"""
             SET 'processing.guarantee'='{(seed % 2 == 0 ? "exactly_once_v2" : "at_least_once")}';
             CREATE STREAM moved{seed} AS SELECT colour, id, ms FROM parts{seed} PARTITION BY colour;
@@ -65,7 +65,7 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
         await sql.WhenRowsAsync($"SELECT COUNT(*) AS n FROM pairs{seed};", $"[{parts.Count}]");
 
         // A push query has one task, so the latest record closes all earlier windows.
-        var closed = RowsOf(parts.Where(part => part.TimeMs < BeginMs + ((Minutes - 1) * MinuteMs)));
+        var closed = ComputeExpectedRows(parts.Where(part => part.TimeMs < BeginMs + ((Minutes - 1) * MinuteMs)));
         var pushed = await sql.QueryAsync(
             $"SELECT colour, WINDOWSTART, COUNT(*) FROM copied{seed} {Window} GROUP BY colour EMIT FINAL LIMIT {closed.Length};");
         Assert.Equal(closed, pushed.Order(StringComparer.Ordinal));
@@ -75,7 +75,7 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
     public async Task No_record_of_a_history_is_late_for_a_view_behind_other_queries()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "viewed_", Options);
-        var parts = await CreateAsync(sql, "viewed", new Random(1), 6000, 300, 20);
+        var parts = await CreateStreamAsync(sql, "viewed", new Random(1), 6000, 300, 20);
         static string Counts(string source) => "WITH (grace_period = '0 seconds') AS "
             + $"SELECT colour, window_start, count(*) AS n FROM tumble({source}, rowtime, '1 minute') GROUP BY 1, 2";
         await sql.RunAsync($"""
@@ -84,7 +84,7 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
             CREATE MATERIALIZED VIEW viewed_copy AS SELECT colour FROM viewed;
             CREATE MATERIALIZED VIEW behind_view {Counts("viewed_copy")};
             """);
-        var expected = $"[{parts.Count},{RowsOf(parts).Length}]";
+        var expected = $"[{parts.Count},{ComputeExpectedRows(parts).Length}]";
         await sql.WhenRowsAsync("SELECT SUM(n), COUNT(*) FROM behind_stream;", expected);
         await sql.WhenRowsAsync("SELECT SUM(n), COUNT(*) FROM behind_view;", expected);
     }
@@ -94,8 +94,8 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
     {
         await using var sql = await SqlInTest.StartAsync(broker, "released_", Options);
         var random = new Random(1);
-        await CreateAsync(sql, "quiet", random, 0);
-        await CreateAsync(sql, "unread", random, 0, 0);
+        await CreateStreamAsync(sql, "quiet", random, 0);
+        await CreateStreamAsync(sql, "unread", random, 0, 0);
         await sql.RunAsync($"""
             CREATE STREAM joint (id INT, colour STRING, ms BIGINT) WITH (KAFKA_TOPIC='joint', VALUE_FORMAT='JSON', PARTITIONS=1);
             CREATE TABLE closed AS SELECT colour, COUNT(*) AS n FROM joint {Window} GROUP BY colour EMIT FINAL;
@@ -106,7 +106,7 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
             TERMINATE ended;
             """);
         await sql.RunAsync($"INSERT INTO unread (rowtime, colour) VALUES ({BeginMs}, NULL);");
-        var parts = await CreateAsync(sql, "busy", random, 3000, 10, 0);
+        var parts = await CreateStreamAsync(sql, "busy", random, 3000, 10, 0);
         await sql.RunAsync("INSERT INTO joint SELECT * FROM busy;");
 
         var lastMs = parts.Max(part => part.TimeMs) / MinuteMs * MinuteMs;
@@ -167,7 +167,7 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
     public async Task The_history_of_a_terminated_query_is_not_late()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "former_", Options);
-        var parts = await CreateAsync(sql, "former", new Random(1), 60_000, 10, 1000);
+        var parts = await CreateStreamAsync(sql, "former", new Random(1), 60_000, 10, 1000);
         await sql.RunAsync("""
             CREATE STREAM kept (colour STRING KEY, id INT) WITH (KAFKA_TOPIC='kept', VALUE_FORMAT='JSON', PARTITIONS=1);
             INSERT INTO kept WITH (QUERY_ID='former') SELECT colour, id FROM former PARTITION BY colour;
@@ -180,9 +180,9 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
     }
 
     private static Task WhenCountedAsync(SqlInTest sql, string table, IEnumerable<Part> parts) =>
-        sql.WhenRowsAsync($"SELECT colour, WINDOWSTART, n FROM {table} ORDER BY colour, WINDOWSTART;", RowsOf(parts));
+        sql.WhenRowsAsync($"SELECT colour, WINDOWSTART, n FROM {table} ORDER BY colour, WINDOWSTART;", ComputeExpectedRows(parts));
 
-    private static string[] RowsOf(IEnumerable<Part> parts) =>
+    private static string[] ComputeExpectedRows(IEnumerable<Part> parts) =>
     [
         .. parts.CountBy(part => (part.Colour, StartMs: part.TimeMs / MinuteMs * MinuteMs)).OrderBy(window => window.Key)
             .Select(window => $"""["{window.Key.Colour}",{window.Key.StartMs},{window.Value}]"""),
@@ -190,7 +190,7 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
 
     /// <summary>Creates a stream whose partitions are each in order and cover the same time. The tasks of the small ones run ahead.</summary>
     /// <param name="counts">The records of each partition.</param>
-    private static async Task<List<Part>> CreateAsync(SqlInTest sql, string name, Random random, params int[] counts)
+    private static async Task<List<Part>> CreateStreamAsync(SqlInTest sql, string name, Random random, params int[] counts)
     {
         await sql.RunAsync(
             $"CREATE STREAM {name} (id INT, colour STRING, ms BIGINT) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS={counts.Length});");

@@ -39,13 +39,13 @@ public sealed class ColumnCacheTests(BrokerFixture broker) : IClassFixture<Broke
     public async Task New_records_are_read_and_deleted_ones_are_not()
     {
         await WriteAsync(95, 1);
-        await AssertAsync("95 95");
+        await AssertCountAndSumAsync("95 95");
         await WriteAsync(30, 2, new ProducerOptions { Compression = CompressionCodec.Lz4 });
-        await AssertAsync("125 155");
+        await AssertCountAndSumAsync("125 155");
         await broker.Client.Admin.DeleteRecordsAsync(Partition, 33);
-        await AssertAsync("92 122");
+        await AssertCountAndSumAsync("92 122");
         await broker.Client.Admin.DeleteRecordsAsync(Partition, 125);
-        await AssertAsync("0 ");
+        await AssertCountAndSumAsync("0 ");
     }
 
     [Fact]
@@ -57,7 +57,7 @@ public sealed class ColumnCacheTests(BrokerFixture broker) : IClassFixture<Broke
         {
             await using var transaction = await producer.BeginTransactionAsync();
             await SendAsync(producer, 25, 2);
-            await AssertAsync(before);
+            await AssertCountAndSumAsync(before);
             await (commits ? transaction.CommitAsync() : transaction.AbortAsync());
 
             // The markers of a transaction may be written after its end is confirmed.
@@ -66,7 +66,7 @@ public sealed class ColumnCacheTests(BrokerFixture broker) : IClassFixture<Broke
                 broker.NextChange,
                 async () => (await committed.EndOffsetsAsync([Partition]))[Partition] == (commits ? 77 : 51),
                 expected: "the transaction has ended");
-            await AssertAsync(after);
+            await AssertCountAndSumAsync(after);
         }
     }
 
@@ -74,18 +74,18 @@ public sealed class ColumnCacheTests(BrokerFixture broker) : IClassFixture<Broke
     public async Task A_topic_that_is_made_again_is_read_again()
     {
         await WriteAsync(40, 1);
-        await AssertAsync("40 40");
+        await AssertCountAndSumAsync("40 40");
         await broker.Client.Admin.DeleteTopicAsync(_topic);
         await broker.Client.Admin.CreateTopicAsync(_topic, 1);
         await WriteAsync(40, 2);
-        await AssertAsync("40 80");
+        await AssertCountAndSumAsync("40 80");
     }
 
     [Fact]
     public async Task A_topic_that_becomes_compacted_leaves_the_cache()
     {
         await WriteAsync(40, 1);
-        await AssertAsync("40 40");
+        await AssertCountAndSumAsync("40 40");
         await broker.Client.Admin.AlterConfigAsync(ConfigResource.Topic(_topic), "cleanup.policy", "compact,delete");
         await Wait.WhenAsync(
             broker.NextChange,
@@ -136,7 +136,7 @@ public sealed class ColumnCacheTests(BrokerFixture broker) : IClassFixture<Broke
             .Rows.SingleAsync());
 
     /// <summary>Asks twice, so that the second response comes from the cache.</summary>
-    private async Task AssertAsync(string countAndSum)
+    private async Task AssertCountAndSumAsync(string countAndSum)
     {
         Assert.Equal(countAndSum, await SumAsync());
         Assert.NotEqual(0, _reader.Cache.Bytes);

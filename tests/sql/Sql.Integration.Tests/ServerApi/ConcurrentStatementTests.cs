@@ -28,7 +28,7 @@ public sealed class ConcurrentStatementTests(BrokerFixture broker) : IClassFixtu
     public void A_column_that_one_adds_is_not_taken_away_by_another()
     {
         using var host = new TestHost();
-        var engine = EngineWith(host, Orders);
+        var engine = CreateEngine(host, Orders);
         var changes = new[]
         {
             "ALTER STREAM orders ADD COLUMN price INT;", "ALTER STREAM orders ADD COLUMN weight INT;"
@@ -42,7 +42,7 @@ public sealed class ConcurrentStatementTests(BrokerFixture broker) : IClassFixtu
     public void A_query_never_goes_on_with_what_another_has_counted()
     {
         using var host = new TestHost();
-        var engine = EngineWith(host, Orders);
+        var engine = CreateEngine(host, Orders);
         var changes = new[] { "COUNT(*)", "SUM(id)" }.Select(
             value =>
                 Prepare(engine, $"CREATE OR REPLACE TABLE totals AS SELECT item, CAST({value} AS BIGINT) AS total FROM orders GROUP BY item;"))
@@ -55,7 +55,7 @@ public sealed class ConcurrentStatementTests(BrokerFixture broker) : IClassFixtu
     public void Values_stay_in_their_columns_where_the_source_was_made_again()
     {
         using var host = new TestHost();
-        var engine = EngineWith(host, Orders);
+        var engine = CreateEngine(host, Orders);
         var copy = Prepare(engine, "CREATE STREAM copy AS SELECT * FROM orders;");
         engine.Execute(engine.Parse("DROP STREAM orders;")[0]);
         engine.Execute(engine.Parse(Orders.Replace("item STRING, place STRING", "place STRING, item STRING", StringComparison.Ordinal))[0]);
@@ -64,7 +64,7 @@ public sealed class ConcurrentStatementTests(BrokerFixture broker) : IClassFixtu
         Assert.Empty(engine.Queries);
     }
 
-    private static Engine EngineWith(TestHost host, string statement)
+    private static Engine CreateEngine(TestHost host, string statement)
     {
         var engine = new Engine(host, new Dictionary<string, string>());
         engine.Execute(engine.Parse(statement)[0]);

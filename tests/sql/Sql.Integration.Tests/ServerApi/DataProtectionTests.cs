@@ -31,8 +31,8 @@ public sealed class DataProtectionTests(BrokerFixture broker) : IClassFixture<Br
     {
         Assert.Equal(100, QueryOptions.Of(new SqlSettings(KeyValuePair.Create("num.stream.threads", "1000000")), NullLoggerFactory.Instance).Threads);
         var server = new SqlSettings(KeyValuePair.Create("ksql.properties.overrides.denylist", "ksql.service.id,ksql.streams.num.stream.threads"));
-        QueryOptions.CheckGiven(new Dictionary<string, string> { ["auto.offset.reset"] = "earliest" }, server);
-        Assert.Throws<SqlException>(() => QueryOptions.CheckGiven(new Dictionary<string, string> { ["num.stream.threads"] = "2" }, server));
+        QueryOptions.CheckDenyList(new Dictionary<string, string> { ["auto.offset.reset"] = "earliest" }, server);
+        Assert.Throws<SqlException>(() => QueryOptions.CheckDenyList(new Dictionary<string, string> { ["num.stream.threads"] = "2" }, server));
     }
 
     [Fact]

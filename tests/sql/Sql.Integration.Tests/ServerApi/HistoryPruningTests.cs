@@ -34,8 +34,8 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
         var random = new Random(seed);
         var topic = $"pruned-{seed}";
         var times = await FillAsync(topic, random);
-        var engine = EngineOn(topic);
-        var other = EngineOn(topic);
+        var engine = CreateEngine(topic);
+        var other = CreateEngine(topic);
         await using var reader = new PullQueryReader(broker.Client) { MaxReaders = 4, RecordsPerReader = 20, BlockLength = 8 };
         await using var single = new PullQueryReader(broker.Client) { MaxReaders = 1 };
         var pruned = new Counted(reader);
@@ -44,7 +44,7 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
         for (var round = 0; round < 80; round++)
         {
             var source = random.GetItems(["s", "s", "s", "timed", "t"], 1)[0];
-            var where = string.Join(" AND ", Enumerable.Range(0, random.Next(1, 3)).Select(_ => Condition(random, times)));
+            var where = string.Join(" AND ", Enumerable.Range(0, random.Next(1, 3)).Select(_ => GenerateCondition(random, times)));
             var query = random.GetItems(
                 [
                     $"SELECT rowpartition, rowoffset, v FROM {{0}} WHERE {where}",
@@ -82,7 +82,7 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
                 Enumerable.Range(0, 300).Select(i => SendAsync(producer, topic, "k", $"{{\"v\":{i}}}", i % Partitions, BeginMs + (i * 1000))));
         }
 
-        var engine = EngineOn(topic);
+        var engine = CreateEngine(topic);
         await using var reader = new PullQueryReader(broker.Client);
         foreach (var (where, count) in new[]
         {
@@ -96,7 +96,7 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
         }
 
         var ofKsql = new Counted(reader);
-        Assert.Equal(5, await engine.Ask("SELECT v FROM s WHERE ROWTIME >= '2024-01-01T00:04:55';", ofKsql).Rows.CountAsync());
+        Assert.Equal(5, await engine.RunPullQuery("SELECT v FROM s WHERE ROWTIME >= '2024-01-01T00:04:55';", ofKsql).Rows.CountAsync());
         Assert.Equal(5, ofKsql.Read);
     }
 
@@ -105,7 +105,7 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
     {
         const string topic = "summarized";
         var client = broker.Client;
-        var engine = EngineOn(topic);
+        var engine = CreateEngine(topic);
         await using var reader = new PullQueryReader(client) { BlockLength = 10 };
         await WriteAsync(number => number);
 
@@ -143,7 +143,7 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
     {
         await FillAsync("idle", new Random(1));
         await using var reader = new PullQueryReader(broker.Client) { Memory = new ServiceMemory(64 << 20), Idle = TimeSpan.Zero };
-        await QueryAsync(EngineOn("idle"), "SELECT count(*) FROM t", reader);
+        await QueryAsync(CreateEngine("idle"), "SELECT count(*) FROM t", reader);
         Assert.NotEqual(0, reader.Memory.ReservedBytes);
         await reader.SweepAsync(CancellationToken.None);
         Assert.Equal(0, reader.Memory.ReservedBytes);
@@ -154,12 +154,12 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
     {
         await FillAsync("too-large", new Random(1));
         await using var reader = new PullQueryReader(broker.Client) { Memory = new ServiceMemory(500) };
-        var error = await Assert.ThrowsAsync<SqlException>(() => QueryAsync(EngineOn("too-large"), "SELECT count(*) FROM t", reader));
+        var error = await Assert.ThrowsAsync<SqlException>(() => QueryAsync(CreateEngine("too-large"), "SELECT count(*) FROM t", reader));
         Assert.Equal(("53200", 0), (error.State, reader.Memory.ReservedBytes));
         Assert.Contains("too-large", error.Message, StringComparison.Ordinal);
     }
 
-    private static Engine EngineOn(string topic)
+    private static Engine CreateEngine(string topic)
     {
         using var host = new TestHost();
         var engine = new Engine(host, new Dictionary<string, string>());
@@ -174,7 +174,7 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
         return engine;
     }
 
-    private static string Condition(Random random, List<long> times)
+    private static string GenerateCondition(Random random, List<long> times)
     {
         string Sign() => Signs[random.Next(Signs.Length)];
         string Key() => $"'k{random.Next(14)}'";
@@ -195,11 +195,11 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
             10 => random.Next(2) == 0 ? $"id IN ({Key()}, {Key()})" : $"id = ANY (ARRAY[{Key()}, {Key()}])",
             11 => random.GetItems(["id IS NULL", "rowtime > NULL", "rowoffset % 3 = rowpartition", "rowoffset::text > '5'", "note LIKE '%1'"], 1)[0],
             12 => $"v {Sign()} {random.Next(100)}",
-            13 => $"NOT ({Condition(random, times)})",
+            13 => $"NOT ({GenerateCondition(random, times)})",
             14 or 15 or 16 => $"made {Sign()} {Ms()}",
             17 => $"made BETWEEN {Ms()} AND {Ms()} + v",
             18 or 19 => $"{Time()}::timestamptz {Sign()} seen",
-            _ => $"({Condition(random, times)} OR {Condition(random, times)})",
+            _ => $"({GenerateCondition(random, times)} OR {GenerateCondition(random, times)})",
         };
     }
 

@@ -63,7 +63,7 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
         var kind = Kinds[name];
         var random = new Random(seed);
         var topic = $"lookup-{name}-{seed}";
-        var engine = EngineOn(topic, kind);
+        var engine = CreateEngine(topic, kind);
         await broker.Client.Admin.CreateTopicAsync(topic, Partitions, configs: Indexed);
         await using var reader = new PullQueryReader(broker.Client) { BlockLength = 8 };
         await using var transactional = broker.Client.CreateProducer(new ProducerOptions { TransactionalId = topic });
@@ -114,7 +114,7 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
             {
                 var isPostgres = random.Next(2) == 0;
                 var source = random.GetItems(sources ?? ["s", "t"], 1)[0];
-                var where = Condition(random, kind) + random.GetItems(["", "", " AND v % 2 = 0", $" AND v > {random.Next(written)}"], 1)[0];
+                var where = GenerateCondition(random, kind) + random.GetItems(["", "", " AND v % 2 = 0", $" AND v > {random.Next(written)}"], 1)[0];
 
                 // No condition is handed down into a subquery.
                 var order = source == "t" ? " ORDER BY v" : "";
@@ -141,7 +141,7 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
         await using var reader = new PullQueryReader(broker.Client) { Memory = new ServiceMemory(64 << 20) };
         var observed = new Observed(reader);
         var found = await QueryAsync(
-            EngineOn(topic, Kinds["string"]), "SELECT p, v FROM s WHERE id IN ('k2', 'k0') AND rowoffset BETWEEN 5 AND 2900", true, observed);
+            CreateEngine(topic, Kinds["string"]), "SELECT p, v FROM s WHERE id IN ('k2', 'k0') AND rowoffset BETWEEN 5 AND 2900", true, observed);
         Assert.Equal(string.Join("; ", Enumerable.Range(5, 2896).Where(i => i % 3 != 1).Select(i => $"0 {i}")), found);
         Assert.Equal((1, 0), (observed.Lookups, reader.Memory.ReservedBytes));
     }
@@ -157,7 +157,7 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
         await using var reader = new PullQueryReader(client);
         foreach (var source in new[] { "s", "t" })
         {
-            Assert.Equal("0 7", await QueryAsync(EngineOn(topic, Kinds["string"]), $"SELECT p, v FROM {source} WHERE id = 'a'", true, reader));
+            Assert.Equal("0 7", await QueryAsync(CreateEngine(topic, Kinds["string"]), $"SELECT p, v FROM {source} WHERE id = 'a'", true, reader));
         }
 
         Assert.Equal(1, transport.Refused);
@@ -174,7 +174,7 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
         return bytes;
     }
 
-    private static string Condition(Random random, KeyKind kind)
+    private static string GenerateCondition(Random random, KeyKind kind)
     {
         var values = random.GetItems(kind.Literals, 3);
         return random.Next(7) switch
@@ -187,7 +187,7 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
         };
     }
 
-    private static Engine EngineOn(string topic, KeyKind kind)
+    private static Engine CreateEngine(string topic, KeyKind kind)
     {
         using var host = new TestHost();
         var engine = new Engine(host, new Dictionary<string, string>());
@@ -207,7 +207,7 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
         {
             var result = isPostgres
                 ? engine.Ask(PgParser.ParseSelect(query), topics, new PgDialect(PlainSession.Of(engine.Catalog)))
-                : engine.Ask($"{query};", topics);
+                : engine.RunPullQuery($"{query};", topics);
             return string.Join("; ", (await result.Rows.ToListAsync()).OrderBy(row => row[0]).Select(row => string.Join(' ', row)));
         }
         catch (SqlException)

@@ -18,7 +18,7 @@ public sealed class MultiNodeQueryTests(BrokerFixture broker) : IClassFixture<Br
         {
             foreach (var sql in new[] { one, other })
             {
-                await WhenCountAsync(sql, "RUNNING", 2, one, other);
+                await WhenStatusCountAsync(sql, "RUNNING", 2, one, other);
             }
 
             // Each node has a partition once the group has rebalanced.
@@ -31,12 +31,12 @@ public sealed class MultiNodeQueryTests(BrokerFixture broker) : IClassFixture<Br
             Assert.Equal(["""{"topic":"several_parts","partition":0}""", """{"topic":"several_parts","partition":1}"""], partitions);
             await one.RunAsync("PAUSE ALL;");
             // The other one hears of it later. Then both have left the query's group, and still know of each other.
-            await WhenCountAsync(other, "PAUSED", 2, one);
-            await WhenCountAsync(one, "PAUSED", 2, other);
+            await WhenStatusCountAsync(other, "PAUSED", 2, one);
+            await WhenStatusCountAsync(one, "PAUSED", 2, other);
             await one.RunAsync("RESUME ALL;");
         }
 
-        await WhenCountAsync(one, "RUNNING", 1);
+        await WhenStatusCountAsync(one, "RUNNING", 1);
     }
 
     [Fact]
@@ -93,10 +93,10 @@ public sealed class MultiNodeQueryTests(BrokerFixture broker) : IClassFixture<Br
             SET 'ksql.fail.on.deserialization.error' = 'true';
             CREATE STREAM copies WITH (KAFKA_TOPIC='telling_copies') AS SELECT * FROM numbers;
             """);
-        await WhenCountAsync(one, "RUNNING", 2, other);
+        await WhenStatusCountAsync(one, "RUNNING", 2, other);
         await one.Client.SendAsync("telling_numbers", "key", "no JSON");
         // The other node takes over the partition, and fails too.
-        await WhenCountAsync(one, "ERROR", 2, other);
+        await WhenStatusCountAsync(one, "ERROR", 2, other);
         var query = (string?)(await one.RunAsync("SHOW QUERIES;"))[0]!["queries"]![0]!["id"];
         var errors = (await one.RunAsync($"EXPLAIN {query};"))[0]!["queryDescription"]!["queryErrors"]!.AsArray()
             .Select(error => (string?)error!["errorMessage"]).ToList();
@@ -116,7 +116,7 @@ public sealed class MultiNodeQueryTests(BrokerFixture broker) : IClassFixture<Br
             CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='lagging_numbers', VALUE_FORMAT='JSON', PARTITIONS=2);
             CREATE TABLE sums WITH (KAFKA_TOPIC='lagging_sums') AS SELECT n, COUNT(*) AS c FROM numbers GROUP BY n;
             """);
-        await WhenCountAsync(sql, "RUNNING", 2, other);
+        await WhenStatusCountAsync(sql, "RUNNING", 2, other);
         await WhenBothHavePartitionsAsync(sql);
         JsonObject ReportOf(string host) => new()
         {
@@ -133,7 +133,7 @@ public sealed class MultiNodeQueryTests(BrokerFixture broker) : IClassFixture<Br
             async () =>
             {
                 Assert.True((bool)(await sql.PostAsync("/lag", ReportOf(other.Address.Authority))).Json["isOk"]!);
-                return await NodesAsync(sql);
+                return await GetNodesAsync(sql);
             },
             found => LagOf(found) is not null && found.All(node => IsAlive(node.Value)));
         Assert.Equal(2, nodes.Count);
@@ -144,12 +144,12 @@ public sealed class MultiNodeQueryTests(BrokerFixture broker) : IClassFixture<Br
             (int?)all[other.Address.Authority]?["hostStoreLags"]?["stateStoreLags"]?["Q#S"]?["lagByPartition"]?["0"]?["offsetLag"];
     }
 
-    private static async Task<JsonObject> NodesAsync(SqlInTest sql) => (await sql.GetAsync("/clusterStatus")).Json["clusterStatus"]!.AsObject();
+    private static async Task<JsonObject> GetNodesAsync(SqlInTest sql) => (await sql.GetAsync("/clusterStatus")).Json["clusterStatus"]!.AsObject();
 
     private static Task<JsonObject> WhenBothHavePartitionsAsync(SqlInTest sql) =>
-        sql.WhenAsync(() => NodesAsync(sql), nodes => nodes.Count(node => node.Value!["activeStandbyPerQuery"]!.AsObject().Count == 1) == 2);
+        sql.WhenAsync(() => GetNodesAsync(sql), nodes => nodes.Count(node => node.Value!["activeStandbyPerQuery"]!.AsObject().Count == 1) == 2);
 
-    private static Task<JsonNode> WhenCountAsync(SqlInTest sql, string status, int count, params SqlInTest[] others) => sql.WhenAsync(
+    private static Task<JsonNode> WhenStatusCountAsync(SqlInTest sql, string status, int count, params SqlInTest[] others) => sql.WhenAsync(
         async () => (await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]!,
         queries => queries.AsArray().Any(query => (int?)query!["statusCount"]![status] == count),
         others);

@@ -17,12 +17,12 @@ public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
         await using var sql = await StartAsync("array");
         using var reader = await OpenAsync(
             sql, "/query", new JsonObject { ["ksql"] = "SELECT name, amount * 2 AS twice FROM sales EMIT CHANGES LIMIT 2;" });
-        Assert.Equal("[{\"header\":{\"queryId\":", (await NextAsync(reader))[..22]);
+        Assert.Equal("[{\"header\":{\"queryId\":", (await ReadLineAsync(reader))[..22]);
         await sql.RunAsync("INSERT INTO sales VALUES (1, 'tea', 5);");
-        Assert.Equal("""{"row":{"columns":["tea",10]}},""", await NextAsync(reader));
+        Assert.Equal("""{"row":{"columns":["tea",10]}},""", await ReadLineAsync(reader));
         await sql.RunAsync("INSERT INTO sales VALUES (2, 'milk', 7);");
-        Assert.Equal("""{"row":{"columns":["milk",14]}},""", await NextAsync(reader));
-        Assert.Equal("""{"finalMessage":"Limit Reached"}]""", await NextAsync(reader));
+        Assert.Equal("""{"row":{"columns":["milk",14]}},""", await ReadLineAsync(reader));
+        Assert.Equal("""{"finalMessage":"Limit Reached"}]""", await ReadLineAsync(reader));
         Assert.Null(await reader.ReadLineAsync().InTime());
     }
 
@@ -37,9 +37,9 @@ public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
             sql,
             "/query-stream",
             new JsonObject { ["sql"] = "SELECT COUNT(*) AS n FROM sales GROUP BY name EMIT CHANGES LIMIT 3;", ["properties"] = properties });
-        var header = JsonNode.Parse(await NextAsync(reader))!;
+        var header = JsonNode.Parse(await ReadLineAsync(reader))!;
         Assert.Equal("""["N"] ["BIGINT"]""", $"{header["columnNames"]!.ToJsonString()} {header["columnTypes"]!.ToJsonString()}");
-        Assert.Equal(["[1]", "[1]", "[2]"], [await NextAsync(reader), await NextAsync(reader), await NextAsync(reader)]);
+        Assert.Equal(["[1]", "[1]", "[2]"], [await ReadLineAsync(reader), await ReadLineAsync(reader), await ReadLineAsync(reader)]);
     }
 
     [Fact]
@@ -47,7 +47,7 @@ public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
     {
         await using var sql = await StartAsync("close");
         using var reader = await OpenAsync(sql, "/query-stream", new JsonObject { ["sql"] = "SELECT * FROM sales EMIT CHANGES;" });
-        var id = (string?)JsonNode.Parse(await NextAsync(reader))!["queryId"];
+        var id = (string?)JsonNode.Parse(await ReadLineAsync(reader))!["queryId"];
         Assert.Equal(200, (await sql.PostAsync("/close-query", new JsonObject { ["queryId"] = id })).Status);
         Assert.Null(await reader.ReadLineAsync().InTime());
         Assert.Equal(40000, (int?)(await sql.PostAsync("/close-query", new JsonObject { ["queryId"] = id })).Json["error_code"]);
@@ -59,11 +59,11 @@ public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
         await using var sql = await StartAsync("gone");
         await sql.RunAsync("CREATE TABLE names (id INT PRIMARY KEY, name STRING) WITH (KAFKA_TOPIC='names', VALUE_FORMAT='JSON', PARTITIONS=1);");
         using var reader = await OpenAsync(sql, "/query", new JsonObject { ["ksql"] = "SELECT name, id FROM names EMIT CHANGES LIMIT 2;" });
-        await NextAsync(reader);
+        await ReadLineAsync(reader);
         await sql.RunAsync("INSERT INTO names VALUES (1, 'tea');");
-        Assert.Equal("""{"row":{"columns":["tea",1]}},""", await NextAsync(reader));
+        Assert.Equal("""{"row":{"columns":["tea",1]}},""", await ReadLineAsync(reader));
         await sql.Client.SendAsync<int, string>("names", 1, null);
-        Assert.Equal("""{"row":{"columns":[null,1],"tombstone":true}},""", await NextAsync(reader));
+        Assert.Equal("""{"row":{"columns":[null,1],"tombstone":true}},""", await ReadLineAsync(reader));
     }
 
     [Fact]
@@ -71,7 +71,7 @@ public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
     {
         await using var sql = await StartAsync("many", SqlInTest.Defaults with { MaxReaders = 1 });
         using var reader = await OpenAsync(sql, "/query", new JsonObject { ["ksql"] = "SELECT * FROM sales EMIT CHANGES;" });
-        await NextAsync(reader);
+        await ReadLineAsync(reader);
         var rejected = await sql.PostAsync("/query", new JsonObject { ["ksql"] = "SELECT * FROM sales EMIT CHANGES;" });
         Assert.Equal((400, 40003), (rejected.Status, (int?)rejected.Json["error_code"]));
         Assert.Empty(await sql.QueryAsync("SELECT * FROM sales;"));
@@ -99,10 +99,10 @@ public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
         using var socket = new ClientWebSocket();
         var request = Uri.EscapeDataString("""{"ksql":"SELECT name FROM sales EMIT CHANGES LIMIT 1;"}""");
         await socket.ConnectAsync(new Uri($"ws://{sql.Address.Authority}/ws/query?request={request}"), CancellationToken.None);
-        Assert.StartsWith("""[{"name":"NAME","schema":{"type":"STRING",""", await MessageAsync(socket), StringComparison.Ordinal);
+        Assert.StartsWith("""[{"name":"NAME","schema":{"type":"STRING",""", await ReceiveMessageAsync(socket), StringComparison.Ordinal);
         await sql.RunAsync("INSERT INTO sales VALUES (1, 'tea', 5);");
-        Assert.Equal("""{"row":{"columns":["tea"]}}""", await MessageAsync(socket));
-        Assert.Equal("", await MessageAsync(socket));
+        Assert.Equal("""{"row":{"columns":["tea"]}}""", await ReceiveMessageAsync(socket));
+        Assert.Equal("", await ReceiveMessageAsync(socket));
         Assert.Equal((WebSocketCloseStatus.NormalClosure, "done"), (socket.CloseStatus, socket.CloseStatusDescription));
     }
 
@@ -163,10 +163,10 @@ public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
         return new StreamReader(await response.Content.ReadAsStreamAsync());
     }
 
-    private static async Task<string> NextAsync(StreamReader reader) =>
+    private static async Task<string> ReadLineAsync(StreamReader reader) =>
         await reader.ReadLineAsync().InTime() ?? throw new EndOfStreamException("There is no further line.");
 
-    private static async Task<string> MessageAsync(ClientWebSocket socket)
+    private static async Task<string> ReceiveMessageAsync(ClientWebSocket socket)
     {
         var buffer = new byte[4096];
         using var limit = new CancellationTokenSource(Wait.Timeout);

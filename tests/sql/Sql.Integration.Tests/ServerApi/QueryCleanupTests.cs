@@ -17,17 +17,17 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
     {
         const string Service = "ended_";
         await using var sql = await StartAsync(Service);
-        await sql.RunAsync(Counting(Service) + $"CREATE STREAM red WITH (KAFKA_TOPIC='{Service}red') AS SELECT * FROM parts WHERE colour = 'RED';");
+        await sql.RunAsync(CreateCountingScript(Service) + $"CREATE STREAM red WITH (KAFKA_TOPIC='{Service}red') AS SELECT * FROM parts WHERE colour = 'RED';");
         await sql.RunAsync("INSERT INTO parts VALUES ('RED');");
         await sql.WhenRowsAsync("SELECT * FROM counts;", """["RED",1]""");
         await sql.WhenRowsAsync("SELECT * FROM red;", """["RED"]""");
-        Assert.Equal(2, (await GroupsAsync(sql, Service)).Count);
-        var topics = await TopicsAsync(sql, Service);
+        Assert.Equal(2, (await ListQueryGroupsAsync(sql, Service)).Count);
+        var topics = await ListInternalTopicsAsync(sql, Service);
         Assert.Contains(topics, topic => topic.EndsWith("-repartition", StringComparison.Ordinal));
         Assert.Contains(topics, topic => topic.EndsWith("-changelog", StringComparison.Ordinal));
 
         await sql.RunAsync("TERMINATE ALL;");
-        await WhenGoneAsync(sql, async () => [.. await GroupsAsync(sql, Service), .. await TopicsAsync(sql, Service)]);
+        await WhenGoneAsync(sql, async () => [.. await ListQueryGroupsAsync(sql, Service), .. await ListInternalTopicsAsync(sql, Service)]);
         // The results stay.
         await sql.WhenRowsAsync("SELECT * FROM counts ORDER BY colour;", """["RED",1]""");
     }
@@ -40,12 +40,12 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
         await using (var sql = await StartAsync(Service))
         {
             await sql.RunAsync(
-                Counting(Service) + $"CREATE STREAM doomed (n INT) WITH (KAFKA_TOPIC='{Service}doomed', VALUE_FORMAT='AVRO', PARTITIONS=1);");
+                CreateCountingScript(Service) + $"CREATE STREAM doomed (n INT) WITH (KAFKA_TOPIC='{Service}doomed', VALUE_FORMAT='AVRO', PARTITIONS=1);");
             await sql.RunAsync("INSERT INTO parts VALUES ('RED');");
             await sql.WhenRowsAsync("SELECT * FROM counts;", """["RED",1]""");
-            internalTopics = await TopicsAsync(sql, Service);
+            internalTopics = await ListInternalTopicsAsync(sql, Service);
             await sql.RunAsync("TERMINATE ALL;");
-            await WhenGoneAsync(sql, () => TopicsAsync(sql, Service));
+            await WhenGoneAsync(sql, () => ListInternalTopicsAsync(sql, Service));
 
             // A node writes its statement before it deletes the topic, so the topic stays if the node dies in between.
             var topic = await sql.Client.Admin.DescribeTopicAsync($"{Service}doomed");
@@ -130,19 +130,19 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
             async () => [.. (await sql.Client.Admin.ListTopicsAsync()).Select(topic => topic.Name).Where(name => name == "meanwhile")]);
     }
 
-    private static string Counting(string service) => $"""
+    private static string CreateCountingScript(string service) => $"""
         SET 'auto.offset.reset' = 'earliest';
         CREATE STREAM parts (colour STRING) WITH (KAFKA_TOPIC='{service}parts', VALUE_FORMAT='JSON', PARTITIONS=1);
         CREATE TABLE counts WITH (KAFKA_TOPIC='{service}counts') AS SELECT colour, COUNT(*) AS n FROM parts GROUP BY colour;
         """;
 
-    private static async Task<List<string>> GroupsAsync(SqlInTest sql, string service) =>
+    private static async Task<List<string>> ListQueryGroupsAsync(SqlInTest sql, string service) =>
         [
             .. (await sql.Client.Admin.ListGroupsAsync()).Select(group => group.Id)
                 .Where(id => id.StartsWith($"_confluent-ksql-{service}query_", StringComparison.Ordinal))
         ];
 
-    private static async Task<List<string>> TopicsAsync(SqlInTest sql, string service) =>
+    private static async Task<List<string>> ListInternalTopicsAsync(SqlInTest sql, string service) =>
         [
             .. (await sql.Client.Admin.ListTopicsAsync()).Select(topic => topic.Name)
                 .Where(name => name.StartsWith($"_confluent-ksql-{service}query_", StringComparison.Ordinal))

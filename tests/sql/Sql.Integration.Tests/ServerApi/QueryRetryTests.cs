@@ -40,7 +40,7 @@ public sealed class QueryRetryTests(BrokerFixture broker) : IClassFixture<Broker
         var badAt = random.Next(keys.Count);
         var values = keys.Select((key, index) => (Key: key, Value: index == badAt ? """{"mark":"BAD"}""" : """{"mark":"OK"}"""));
         var positions = await Task.WhenAll(values.Select(async record => await sql.Client.SendAsync(name, record.Key, record.Value)));
-        var query = await CreateAsync(
+        var query = await CreateQueryAsync(
             sql, name, "TABLE", "id, LATEST_BY_OFFSET(mark) AS mark, COUNT(*) AS n FROM marks GROUP BY id", ("processing.guarantee", guarantee));
         await WhenFailedAsync(sql, query, attempts: 3);
 
@@ -75,7 +75,7 @@ public sealed class QueryRetryTests(BrokerFixture broker) : IClassFixture<Broker
             await sql.Client.SendAsync(name, key, $$"""{"mark":"{{mark}}"}""", timestamp: start.AddHours(hours));
         }
 
-        await WhenFailedAsync(sql, await CreateAsync(sql, name, kind, select), attempts: 4);
+        await WhenFailedAsync(sql, await CreateQueryAsync(sql, name, kind, select), attempts: 4);
 
         Assert.Equal(rows, await CountResultsAsync(sql, name));
     }
@@ -135,7 +135,7 @@ public sealed class QueryRetryTests(BrokerFixture broker) : IClassFixture<Broker
         (await sql.Client.Admin.ListOffsetsAsync($"{name}_results", OffsetSpec.Latest)).Sum(end => end.Value.Offset ?? 0);
 
     /// <returns>The query's id.</returns>
-    private static async Task<string> CreateAsync(SqlInTest sql, string name, string kind, string select, params (string Name, string Value)[] more)
+    private static async Task<string> CreateQueryAsync(SqlInTest sql, string name, string kind, string select, params (string Name, string Value)[] more)
     {
         var schema = await sql.Schemas.RegisterAsync($"{name}-given", new SchemaDefinition(SchemaFormat.Avro, Results));
         var settings = new JsonObject { ["auto.offset.reset"] = "earliest", ["commit.interval.ms"] = "200" };

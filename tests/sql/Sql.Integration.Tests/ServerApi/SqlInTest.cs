@@ -66,7 +66,7 @@ internal sealed partial class SqlInTest : IAsyncDisposable
         return sql;
     }
 
-    public Task<SqlNode> NodeAsync() => _server.NodeAsync(CancellationToken.None);
+    public Task<SqlNode> NodeAsync() => _server.WaitForNodeAsync(CancellationToken.None);
 
     /// <returns>The port.</returns>
     public int ListenForPostgres() => _server.ListenForPostgres(new IPEndPoint(IPAddress.Loopback, 0)).Port;

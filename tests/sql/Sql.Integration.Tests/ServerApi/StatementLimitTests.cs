@@ -17,7 +17,7 @@ public sealed class StatementLimitTests(BrokerFixture broker) : IClassFixture<Br
     {
         await using var sql = await SqlInTest.StartAsync(broker, $"deep{max}_");
         await sql.RunAsync($"""
-            CREATE TYPE deepest AS {Nested(level, max)};
+            CREATE TYPE deepest AS {CreateNestedType(level, max)};
             CREATE STREAM deep (a deepest) WITH (KAFKA_TOPIC='deep{max}', VALUE_FORMAT='JSON', PARTITIONS=1);
             CREATE STREAM copies WITH (KAFKA_TOPIC='deep{max}_copies') AS SELECT * FROM deep;
             """);
@@ -42,7 +42,7 @@ public sealed class StatementLimitTests(BrokerFixture broker) : IClassFixture<Br
     [InlineData("STRUCT<a ", 90)]
     public async Task A_deeper_type_that_was_accepted_earlier_breaks_no_result(string level, int count)
     {
-        var statement = $"CREATE STREAM deep (a {Nested(level, count)}) WITH (KAFKA_TOPIC='earlier{count}', VALUE_FORMAT='JSON', PARTITIONS=1);";
+        var statement = $"CREATE STREAM deep (a {CreateNestedType(level, count)}) WITH (KAFKA_TOPIC='earlier{count}', VALUE_FORMAT='JSON', PARTITIONS=1);";
         var command = new JsonObject { ["statement"] = statement };
         await broker.Client.SendAsync($"_confluent-ksql-earlier{count}__command_topic", "key", command.ToJsonString());
         await using var sql = await SqlInTest.StartAsync(broker, $"earlier{count}_");
@@ -88,6 +88,6 @@ public sealed class StatementLimitTests(BrokerFixture broker) : IClassFixture<Br
         Assert.DoesNotContain(await sql.Client.Admin.ListTopicsAsync(), topic => topic.Name == "LARGE_SOME");
     }
 
-    private static string Nested(string level, int count) =>
+    private static string CreateNestedType(string level, int count) =>
         $"{string.Concat(Enumerable.Repeat(level, count))}INT{string.Concat(Enumerable.Repeat(" >", count))}";
 }

@@ -15,19 +15,19 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
     public async Task A_filter_continues_at_the_offsets_of_the_source_after_the_switch_and_a_count_stays_paused()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "moved_");
-        var mirror = await OpenAsync(sql, "moved_", "old_");
+        var mirror = await OpenMirrorAsync(sql, "moved_", "old_");
         foreach (var topic in new[] { "things", "BIG", "COUNTS" })
         {
             await Client.Admin.CreateTopicAsync(topic, partitions: 1);
         }
 
-        await WriteAsync("old_", "type/SIZE/create", "CREATE TYPE size AS INT;");
-        await WriteAsync("old_", "stream/`THINGS`/create", "CREATE STREAM things (n size) WITH (KAFKA_TOPIC='things', VALUE_FORMAT='JSON');");
-        await WriteAsync("old_", "stream/`GONE`/create", "CREATE STREAM gone WITH (PARTITIONS=1) AS SELECT * FROM things;", "CSAS_GONE_1");
-        await WriteAsync("old_", "stream/GONE/drop", "DROP STREAM gone;");
-        await WriteAsync("old_", "stream/`BIG`/create", "CREATE STREAM big AS SELECT * FROM things WHERE n > 1;", "CSAS_BIG_17");
-        await WriteAsync("old_", "table/`COUNTS`/create", "CREATE TABLE counts AS SELECT n, COUNT(*) FROM things GROUP BY n;", "CTAS_COUNTS_19");
-        await WriteAsync("old_", "stream/`ODD`/create", "CREATE STREAM odd AS SELECT of_a_jar(n) FROM things;", "CSAS_ODD_21");
+        await WriteCommandAsync("old_", "type/SIZE/create", "CREATE TYPE size AS INT;");
+        await WriteCommandAsync("old_", "stream/`THINGS`/create", "CREATE STREAM things (n size) WITH (KAFKA_TOPIC='things', VALUE_FORMAT='JSON');");
+        await WriteCommandAsync("old_", "stream/`GONE`/create", "CREATE STREAM gone WITH (PARTITIONS=1) AS SELECT * FROM things;", "CSAS_GONE_1");
+        await WriteCommandAsync("old_", "stream/GONE/drop", "DROP STREAM gone;");
+        await WriteCommandAsync("old_", "stream/`BIG`/create", "CREATE STREAM big AS SELECT * FROM things WHERE n > 1;", "CSAS_BIG_17");
+        await WriteCommandAsync("old_", "table/`COUNTS`/create", "CREATE TABLE counts AS SELECT n, COUNT(*) FROM things GROUP BY n;", "CTAS_COUNTS_19");
+        await WriteCommandAsync("old_", "stream/`ODD`/create", "CREATE STREAM odd AS SELECT of_a_jar(n) FROM things;", "CSAS_ODD_21");
         for (var n = 1; n <= 4; n++)
         {
             await Client.SendAsync<string, string>("things", null, $$"""{"N":{{n}}}""");
@@ -49,8 +49,8 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
         await sql.WhenRowsAsync("SELECT * FROM big;", "[3]", "[4]");
 
         // The source is taken down.
-        await WriteAsync("old_", "terminate/ALL/execute", "TERMINATE ALL;");
-        await WriteAsync("old_", "stream/BIG/drop", "DROP STREAM big DELETE TOPIC;");
+        await WriteCommandAsync("old_", "terminate/ALL/execute", "TERMINATE ALL;");
+        await WriteCommandAsync("old_", "stream/BIG/drop", "DROP STREAM big DELETE TOPIC;");
         Assert.Contains(await mirror.CopyAsync(Topics(switched: true, "things", "BIG", "COUNTS"), default), note => note.Subject == "BIG");
         await sql.RunAsync("RESUME CTAS_COUNTS_19; INSERT INTO things VALUES (5);");
         await sql.WhenRowsAsync("SELECT * FROM big;", "[3]", "[4]", "[5]");
@@ -86,17 +86,17 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
     public async Task What_this_cluster_has_made_stays_and_a_statement_that_is_copied_twice_counts_once()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "own_");
-        var mirror = await OpenAsync(sql, "own_", "other_");
+        var mirror = await OpenMirrorAsync(sql, "own_", "other_");
         await sql.RunAsync("CREATE STREAM a (mine INT) WITH (KAFKA_TOPIC='mine', VALUE_FORMAT='JSON', PARTITIONS=1);");
         foreach (var name in new[] { "A", "B", "C" })
         {
-            await WriteAsync("other_", $"stream/`{name}`/create", $"CREATE STREAM {name} (n INT) WITH (KAFKA_TOPIC='t{name}', VALUE_FORMAT='JSON');");
+            await WriteCommandAsync("other_", $"stream/`{name}`/create", $"CREATE STREAM {name} (n INT) WITH (KAFKA_TOPIC='t{name}', VALUE_FORMAT='JSON');");
         }
 
-        await WriteAsync("other_", "stream/`C`/create", "INSERT INTO c SELECT * FROM a;", "INSERTQUERY_1");
-        await WriteAsync("other_", "terminate/INSERTQUERY_1/execute", "TERMINATE INSERTQUERY_1;");
-        await WriteAsync("other_", "stream/A/drop", "DROP STREAM a;");
-        await WriteAsync("other_", "stream/`C`/create", "INSERT INTO c SELECT * FROM b;", "INSERTQUERY_3");
+        await WriteCommandAsync("other_", "stream/`C`/create", "INSERT INTO c SELECT * FROM a;", "INSERTQUERY_1");
+        await WriteCommandAsync("other_", "terminate/INSERTQUERY_1/execute", "TERMINATE INSERTQUERY_1;");
+        await WriteCommandAsync("other_", "stream/A/drop", "DROP STREAM a;");
+        await WriteCommandAsync("other_", "stream/`C`/create", "INSERT INTO c SELECT * FROM b;", "INSERTQUERY_3");
         var notes = await mirror.CopyAsync(Topics(switched: false), default);
         Assert.Equal(["A", "query INSERTQUERY_1", "INSERTQUERY_3"], notes.Select(note => note.Subject));
 
@@ -114,11 +114,11 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
     public async Task A_query_that_is_resumed_before_the_cutover_of_its_output_is_reported()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "early_");
-        var mirror = await OpenAsync(sql, "early_", "first_");
+        var mirror = await OpenMirrorAsync(sql, "early_", "first_");
         string[] topics = ["parts", "COPY"];
         await Client.Admin.EnsureTopicsAsync(topics.Select(topic => new NewTopic(topic, 1)));
-        await WriteAsync("first_", "stream/`PARTS`/create", "CREATE STREAM parts (n INT) WITH (KAFKA_TOPIC='parts', VALUE_FORMAT='JSON');");
-        await WriteAsync("first_", "stream/`COPY`/create", "CREATE STREAM `COPY` AS SELECT * FROM parts;", "CSAS_COPY_1");
+        await WriteCommandAsync("first_", "stream/`PARTS`/create", "CREATE STREAM parts (n INT) WITH (KAFKA_TOPIC='parts', VALUE_FORMAT='JSON');");
+        await WriteCommandAsync("first_", "stream/`COPY`/create", "CREATE STREAM `COPY` AS SELECT * FROM parts;", "CSAS_COPY_1");
         await mirror.CopyAsync(Topics(switched: false, topics), default);
         await WhenQueriesAsync(sql, "CSAS_COPY_1 PAUSED");
 
@@ -140,7 +140,7 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
             .Select(query => $"{query!["id"]} {query["statusCount"]!.AsObject().First().Key}").Order()),
         found => found == string.Join(", ", queries));
 
-    private async Task<StatementMirror> OpenAsync(SqlInTest sql, string service, string source)
+    private async Task<StatementMirror> OpenMirrorAsync(SqlInTest sql, string service, string source)
     {
         await sql.RunAsync("SHOW STREAMS;");
         await Client.Admin.CreateTopicAsync($"_confluent-ksql-{source}_command_topic", partitions: 1);
@@ -154,7 +154,7 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
         return (true, null);
     }
 
-    private async Task WriteAsync(string service, string key, string statement, string? queryId = null) => await Client.SendAsync(
+    private async Task WriteCommandAsync(string service, string key, string statement, string? queryId = null) => await Client.SendAsync(
         $"_confluent-ksql-{service}_command_topic",
         $"\"{key}\"",
         new JsonObject

@@ -15,7 +15,7 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
         await using (var sql = await StartAsync("restart"))
         {
             var entities = await sql.RunAsync(
-                Widgets("restart") + "CREATE STREAM widgets_red WITH (KAFKA_TOPIC='red') AS SELECT * FROM widgets WHERE colour='RED';");
+                DeclareWidgets("restart") + "CREATE STREAM widgets_red WITH (KAFKA_TOPIC='red') AS SELECT * FROM widgets WHERE colour='RED';");
             Assert.Equal(["Stream created", "Created query with ID CSAS_WIDGETS_RED_1"], entities.Select(MessageOf));
             await sql.RunAsync("INSERT INTO widgets VALUES (1, 'RED', 100); INSERT INTO widgets VALUES (2, 'BLUE', 130); INSERT INTO widgets VALUES (3, 'RED', 140);");
             await sql.WhenRowsAsync("SELECT id, weight_g FROM widgets_red WHERE weight_g > 100;", "[3,140]");
@@ -32,7 +32,7 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     public async Task A_wrong_statement_is_named_with_its_reason_and_those_before_it_stay()
     {
         await using var sql = await StartAsync("wrong");
-        var error = await sql.RejectAsync(Widgets("wrong") + "CREATE STREAM red AS SELECT * FROM widgetz;", 40001);
+        var error = await sql.RejectAsync(DeclareWidgets("wrong") + "CREATE STREAM red AS SELECT * FROM widgetz;", 40001);
         Assert.Equal(("statement_error", "CREATE STREAM red AS SELECT * FROM widgetz;"), ((string?)error["@type"], (string?)error["statementText"]));
         Assert.Contains("WIDGETZ does not exist", (string?)error["message"], StringComparison.Ordinal);
         Assert.Equal("Stream created", MessageOf(Assert.Single(error["entities"]!.AsArray())));
@@ -42,7 +42,7 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     public async Task Nothing_is_done_where_a_later_statement_cannot_be_read()
     {
         await using var sql = await StartAsync("unread");
-        await sql.RejectAsync(Widgets("unread") + "CREATE STREAM;", 40001);
+        await sql.RejectAsync(DeclareWidgets("unread") + "CREATE STREAM;", 40001);
         Assert.Empty((await sql.RunAsync("SHOW STREAMS;"))[0]!["streams"]!.AsArray());
     }
 
@@ -50,7 +50,7 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     public async Task A_statement_of_a_megabyte_is_refused_in_little_time()
     {
         await using var sql = await StartAsync("large");
-        await sql.RunAsync(Widgets("large"));
+        await sql.RunAsync(DeclareWidgets("large"));
         var error = await sql.RejectAsync($"CREATE STREAM s AS SELECT * FROM widgets WHERE {new string('(', 1 << 20)}id = 1;", 40001);
         Assert.InRange(((string)error["message"]!).Length, 1, 1000);
     }
@@ -60,11 +60,11 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     {
         await using var one = await StartAsync("shared");
         await using var other = await StartAsync("shared");
-        var created = await one.RunAsync(Widgets("shared") + "CREATE TABLE counts AS SELECT colour, COUNT(*) AS n FROM widgets GROUP BY colour;");
+        var created = await one.RunAsync(DeclareWidgets("shared") + "CREATE TABLE counts AS SELECT colour, COUNT(*) AS n FROM widgets GROUP BY colour;");
         var after = (long)created[1]!["commandSequenceNumber"]!;
         var response = await other.PostAsync("/ksql", new JsonObject { ["ksql"] = "SHOW TABLES;", ["commandSequenceNumber"] = after });
         Assert.Equal("COUNTS", (string?)response.Json[0]!["tables"]![0]!["name"]);
-        Assert.Contains("already exists", (string?)(await other.RejectAsync(Widgets("shared"), 40001))["message"], StringComparison.Ordinal);
+        Assert.Contains("already exists", (string?)(await other.RejectAsync(DeclareWidgets("shared"), 40001))["message"], StringComparison.Ordinal);
 
         await one.RunAsync(
             "INSERT INTO widgets VALUES (1, 'RED', 1); INSERT INTO widgets VALUES (2, 'RED', 1); INSERT INTO widgets VALUES (3, 'BLUE', 1);");
@@ -126,7 +126,7 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
             await sql.RunAsync(string.Concat(Enumerable.Range(0, 10).Select(_ => $"INSERT INTO widgets VALUES ({id++}, 'RED', 5);")));
         await using (var sql = await StartAsync("counted"))
         {
-            await sql.RunAsync(Widgets("counted") + "CREATE TABLE counted AS SELECT colour, COUNT(*) AS n FROM widgets GROUP BY colour;");
+            await sql.RunAsync(DeclareWidgets("counted") + "CREATE TABLE counted AS SELECT colour, COUNT(*) AS n FROM widgets GROUP BY colour;");
             await InsertAsync(sql);
             await sql.RunAsync("PAUSE CTAS_COUNTED_1;");
             await InsertAsync(sql);
@@ -158,7 +158,7 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
         await broker.Client.SendAsync(topic, "one", "{}");
         await broker.Client.Admin.DeleteRecordsAsync(new TopicPartition(topic, 0), null);
         await using var sql = await SqlInTest.StartAsync(broker, "marked_");
-        await sql.RunAsync(Widgets("marked"));
+        await sql.RunAsync(DeclareWidgets("marked"));
     }
 
     [Fact]
@@ -167,7 +167,7 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
         await using var sql = await StartAsync(
             "gone", SqlInTest.Defaults with { MinRetryBackoff = TimeSpan.FromMilliseconds(100), MaxRetryBackoff = TimeSpan.FromSeconds(1) });
         await sql.RunAsync(
-            Widgets("gone") + Widgets("stays", "others")
+            DeclareWidgets("gone") + DeclareWidgets("stays", "others")
                 + "CREATE STREAM copies AS SELECT * FROM widgets; CREATE STREAM heavy AS SELECT * FROM others WHERE weight_g > 1;");
         await sql.RunAsync("INSERT INTO widgets VALUES (1, 'RED', 1);");
         await sql.WhenRowsAsync("SELECT id FROM copies;", "[1]");
@@ -181,7 +181,7 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     public async Task Broken_records_are_left_out()
     {
         await using var sql = await StartAsync("broken");
-        await sql.RunAsync(Widgets("broken") + "CREATE STREAM whole AS SELECT * FROM widgets;");
+        await sql.RunAsync(DeclareWidgets("broken") + "CREATE STREAM whole AS SELECT * FROM widgets;");
         await sql.Client.SendAsync("widgets-broken", 1, "{ this is no JSON");
         await sql.RunAsync("INSERT INTO widgets VALUES (2, 'RED', 5);");
         await sql.WhenRowsAsync("SELECT id FROM whole;", "[2]");
@@ -191,7 +191,7 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     public async Task A_paused_query_goes_on_with_what_it_has_missed()
     {
         await using var sql = await StartAsync("paused");
-        await sql.RunAsync(Widgets("paused") + "CREATE STREAM seen AS SELECT * FROM widgets; INSERT INTO widgets VALUES (1, 'RED', 5);");
+        await sql.RunAsync(DeclareWidgets("paused") + "CREATE STREAM seen AS SELECT * FROM widgets; INSERT INTO widgets VALUES (1, 'RED', 5);");
         await sql.WhenRowsAsync("SELECT id FROM seen;", "[1]");
         await sql.RunAsync("PAUSE CSAS_SEEN_1; INSERT INTO widgets VALUES (2, 'RED', 5);");
         Assert.Equal("PAUSED", (string?)(await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]![0]!["statusCount"]!.AsObject().Single().Key);
@@ -203,7 +203,7 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     public async Task Dropping_deletes_the_topic_where_the_statement_says_so()
     {
         await using var sql = await StartAsync("dropped");
-        await sql.RunAsync(Widgets("dropped") + "CREATE STREAM seen WITH (KAFKA_TOPIC='seen-dropped') AS SELECT * FROM widgets;");
+        await sql.RunAsync(DeclareWidgets("dropped") + "CREATE STREAM seen WITH (KAFKA_TOPIC='seen-dropped') AS SELECT * FROM widgets;");
         Assert.Contains("seen", (string?)(await sql.RejectAsync("DROP STREAM widgets;", 40001))["message"], StringComparison.OrdinalIgnoreCase);
         await sql.RunAsync("DROP STREAM seen DELETE TOPIC; DROP STREAM widgets;");
         var topics = (await sql.Client.Admin.ListTopicsAsync()).Select(topic => topic.Name).ToList();
@@ -215,7 +215,7 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     public async Task Health_and_statuses_are_reported()
     {
         await using var sql = await StartAsync("told");
-        await sql.RunAsync(Widgets("told"));
+        await sql.RunAsync(DeclareWidgets("told"));
         Assert.True((bool?)(await sql.GetAsync("/healthcheck")).Json["isHealthy"]);
         Assert.Equal("SUCCESS", (string?)(await sql.GetAsync("/status")).Json["commandStatuses"]!["stream/`WIDGETS`/create"]);
         Assert.Equal("SUCCESS", (string?)(await sql.GetAsync("/status/stream/WIDGETS/create")).Json["status"]);
@@ -229,7 +229,7 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     private Task<SqlInTest> StartAsync(string name, SqlOptions? options = null) =>
         SqlInTest.StartAsync(broker, $"statements-{name}_", options);
 
-    private static string Widgets(string topic, string name = "widgets") =>
+    private static string DeclareWidgets(string topic, string name = "widgets") =>
         $"CREATE STREAM {name} (id INT KEY, colour STRING, weight_g INT) WITH (KAFKA_TOPIC='widgets-{topic}', VALUE_FORMAT='JSON', PARTITIONS=1);";
 
     private static string? MessageOf(JsonNode? entity) => (string?)entity!["commandStatus"]!["message"];

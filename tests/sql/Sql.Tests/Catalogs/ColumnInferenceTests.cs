@@ -94,8 +94,8 @@ public sealed class ColumnInferenceTests
     [Fact]
     public void Avro_records_have_the_fields_of_all_their_schemas()
     {
-        var first = Framed(SchemaFormat.Avro, """{"type": "record", "name": "R", "fields": [{"name": "n", "type": "int"}]}""", """{"n": 1}""");
-        var second = Framed(
+        var first = CreateFramedRecord(SchemaFormat.Avro, """{"type": "record", "name": "R", "fields": [{"name": "n", "type": "int"}]}""", """{"n": 1}""");
+        var second = CreateFramedRecord(
             SchemaFormat.Avro,
             """
             {"type": "record", "name": "R", "fields": [{"name": "n", "type": "long"}, {"name": "s", "type": ["null", "string"]},
@@ -110,7 +110,7 @@ public sealed class ColumnInferenceTests
     [Fact]
     public void Protobuf_keeps_unsigned_numbers_nanoseconds_and_defaults()
     {
-        var record = Framed(
+        var record = CreateFramedRecord(
             SchemaFormat.Protobuf,
             """
             syntax = "proto3"; import "google/protobuf/timestamp.proto";
@@ -125,7 +125,7 @@ public sealed class ColumnInferenceTests
     [Fact]
     public void JSON_with_a_schema_keeps_fields_that_the_schema_lacks()
     {
-        var record = Framed(SchemaFormat.Json, """{"type": "object", "properties": {"n": {"type": "number"}}}""", """{"n":0.10,"more":true}""");
+        var record = CreateFramedRecord(SchemaFormat.Json, """{"type": "object", "properties": {"n": {"type": "number"}}}""", """{"n":0.10,"more":true}""");
         Assert.Equal("0.10|True", Read(Learn(record), record, "n", "more"));
     }
 
@@ -149,7 +149,7 @@ public sealed class ColumnInferenceTests
         return _guess.ToColumns("t").ToSource(_schemas);
     }
 
-    private StoredRecord Framed(SchemaFormat format, string schema, string json)
+    private StoredRecord CreateFramedRecord(SchemaFormat format, string schema, string json)
     {
         var registered = _schemas.Add("t-value", format, schema);
         var data = new ArrayBufferWriter<byte>();

@@ -36,7 +36,7 @@ public sealed class MaterializedViewCatalogTests
     [Fact]
     public void A_dump_has_a_materialized_view_as_a_table_whose_groups_may_be_null()
     {
-        var relation = CatalogRelation.Of(oid: 1, "cities", View, isAlwaysTable: true);
+        var relation = CatalogRelation.FromSource(oid: 1, "cities", View, isAlwaysTable: true);
         Assert.Equal((true, false, 0, false), (relation.IsTable, relation.IsMaterialized, relation.KeyCount, relation.Columns[0].IsRequired));
     }
 

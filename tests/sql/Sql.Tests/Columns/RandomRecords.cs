@@ -48,7 +48,7 @@ internal sealed class RandomRecords(Random random, double oddity)
                 (colon, comma) = Pick((":", ","), (": ", ", "), (" :\t", "\r\n                   ,"));
             }
 
-            var fields = names.Select(name => $"\"{name}\"{colon}{ValueOf(name.ToLowerInvariant())}").ToList();
+            var fields = names.Select(name => $"\"{name}\"{colon}{GenerateValue(name.ToLowerInvariant())}").ToList();
             var value = IsOdd ? Distort(fields) : Encoding.UTF8.GetBytes($"{{{string.Join(comma, fields)}}}");
             var key = GenerateKey(hasIntKeys);
             yield return new StoredRecord(key, value, 1_700_000_000_000 + random.Next(5000)) { Partition = random.Next(partitions) };
@@ -72,7 +72,7 @@ internal sealed class RandomRecords(Random random, double oddity)
         return hasIntKeys ? [0, 0, 0, (byte)random.Next(5)] : Encoding.UTF8.GetBytes(Pick(Texts));
     }
 
-    private string ValueOf(string name)
+    private string GenerateValue(string name)
     {
         if (random.NextDouble() < oddity / 4)
         {

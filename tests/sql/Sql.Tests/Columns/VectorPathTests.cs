@@ -34,7 +34,7 @@ public sealed class VectorPathTests
         using var logs = new MemoryLogs { ChunkLength = random.GetItems([7, 64, 256], 1)[0] };
         logs.Fill("l", records.Generate(400, partitions, hasIntKeys), partitions, random);
         logs.Fill("r", records.Generate(60, 1, hasIntKeys), 1, random);
-        var engine = EngineOn(hasIntKeys);
+        var engine = CreateEngineForRandomRecords(hasIntKeys);
         var succeeded = 0;
         for (var round = 0; round < Rounds; round++)
         {
@@ -61,7 +61,7 @@ public sealed class VectorPathTests
         var random = new Random(seed);
         using var logs = new MemoryLogs { ChunkLength = 512 };
         logs.Fill("l", new RandomRecords(random, oddity: 0.2).Generate(800, 2, hasIntKeys: seed % 2 == 0), 2, random);
-        var engine = EngineOn(hasIntKeys: seed % 2 == 0);
+        var engine = CreateEngineForRandomRecords(hasIntKeys: seed % 2 == 0);
         foreach (var columns in new[] { "rowoffset", "*", random.GetItems(["i, d", "b, s", "e, f", "w, ok", "k, tm"], 1)[0] })
         {
             logs.Cache.Clear();
@@ -78,15 +78,15 @@ public sealed class VectorPathTests
         Skip.IfNot(Checkout.Configuration == "Release", "A Debug build allocates where a Release build does not.");
         const int count = 40_000;
         using var logs = new MemoryLogs();
-        logs.Fill("items", ItemsOf(count));
-        logs.Fill("few", ItemsOf(100));
-        var engine = EngineOf(Items + Items.Replace("items", "few", StringComparison.Ordinal));
+        logs.Fill("items", GenerateItems(count));
+        logs.Fill("few", GenerateItems(100));
+        var engine = CreateEngine(Items + Items.Replace("items", "few", StringComparison.Ordinal));
         Assert.True(await CompareAsync(engine, query, isPostgres: true, logs));
         logs.Cache.Clear();
 
         // One reader of these logs never leaves its thread. The row path takes more than 100 bytes for a row.
         var before = GC.GetAllocatedBytesForCurrentThread();
-        await AskAsync(engine, query, isPostgres: true, logs);
+        await QueryAsync(engine, query, isPostgres: true, logs);
         Assert.InRange((GC.GetAllocatedBytesForCurrentThread() - before) / count, 0, 50);
     }
 
@@ -94,11 +94,11 @@ public sealed class VectorPathTests
     public async Task Only_the_columns_and_offsets_that_the_cache_lacks_are_fetched()
     {
         using var logs = new MemoryLogs { ChunkLength = 100 };
-        logs.Fill("items", ItemsOf(1050));
-        var engine = EngineOf(Items);
+        logs.Fill("items", GenerateItems(1050));
+        var engine = CreateEngine(Items);
         foreach (var (results, batches) in new[] { ("max(n)", 11), ("count(*)", 1), ("max(price)", 11), ("max(n), min(price)", 1) })
         {
-            await AskAsync(engine, $"SELECT {results} FROM items", isPostgres: true, logs);
+            await QueryAsync(engine, $"SELECT {results} FROM items", isPostgres: true, logs);
             Assert.Equal((results, batches), (results, logs.TakeFetched()));
         }
     }
@@ -107,15 +107,15 @@ public sealed class VectorPathTests
     public async Task Another_leader_epoch_or_definition_finds_nothing_in_the_cache()
     {
         using var logs = new MemoryLogs { ChunkLength = 100 };
-        logs.Fill("items", ItemsOf(300));
-        var engine = EngineOf(Items);
+        logs.Fill("items", GenerateItems(300));
+        var engine = CreateEngine(Items);
         Assert.True(await CompareAsync(engine, "SELECT sum(n), sum(price) FROM items", isPostgres: true, logs));
         var bytes = logs.Cache.Bytes;
 
-        logs.Fill("items", ItemsOf(600).Skip(300));
+        logs.Fill("items", GenerateItems(600).Skip(300));
         logs.LeaderEpoch++;
         Assert.True(await CompareAsync(engine, "SELECT sum(n), sum(price) FROM items", isPostgres: true, logs));
-        engine = EngineOf(Items.Replace("(12,2)", "(12,1)", StringComparison.Ordinal));
+        engine = CreateEngine(Items.Replace("(12,2)", "(12,1)", StringComparison.Ordinal));
         Assert.True(await CompareAsync(engine, "SELECT sum(n), sum(price) FROM items", isPostgres: true, logs));
         Assert.InRange(logs.Cache.Bytes, 1, bytes);
     }
@@ -124,14 +124,14 @@ public sealed class VectorPathTests
     public async Task A_scan_that_is_larger_than_the_cache_finds_its_beginning_again()
     {
         using var logs = new MemoryLogs(cacheBytes: 4000) { ChunkLength = 100 };
-        logs.Fill("items", ItemsOf(2000));
-        logs.Fill("other", ItemsOf(2000));
-        var engine = EngineOf(Items + Items.Replace("items", "other", StringComparison.Ordinal));
+        logs.Fill("items", GenerateItems(2000));
+        logs.Fill("other", GenerateItems(2000));
+        var engine = CreateEngine(Items + Items.Replace("items", "other", StringComparison.Ordinal));
         foreach (var stream in new[] { "items", "other" })
         {
-            await AskAsync(engine, $"SELECT sum(n) FROM {stream}", isPostgres: true, logs);
+            await QueryAsync(engine, $"SELECT sum(n) FROM {stream}", isPostgres: true, logs);
             Assert.Equal(20, logs.TakeFetched());
-            await AskAsync(engine, $"SELECT sum(n) FROM {stream}", isPostgres: true, logs);
+            await QueryAsync(engine, $"SELECT sum(n) FROM {stream}", isPostgres: true, logs);
             Assert.InRange(logs.TakeFetched(), 10, 17);
             Assert.InRange(logs.Memory.ReservedBytes, 3000, 4000);
         }
@@ -144,8 +144,8 @@ public sealed class VectorPathTests
     public async Task The_cache_gives_its_memory_to_a_statement_that_needs_it()
     {
         using var logs = new MemoryLogs(memoryBytes: 64 << 20);
-        logs.Fill("items", ItemsOf(50_000));
-        await AskAsync(EngineOf(Items), "SELECT sum(n) FROM items", isPostgres: true, logs);
+        logs.Fill("items", GenerateItems(50_000));
+        await QueryAsync(CreateEngine(Items), "SELECT sum(n) FROM items", isPostgres: true, logs);
         Assert.InRange(logs.Memory.ReservedBytes, 50_000, 200_000);
 
         using var account = new MemoryAccount(logs.Memory, "The statement");
@@ -158,25 +158,25 @@ public sealed class VectorPathTests
     {
         using var logs = new MemoryLogs(memoryBytes: 32 << 20);
         logs.Fill("items", Enumerable.Range(0, 400).Select(n => RecordOf($"{{\"mode\":\"{n}{new string('x', 100_000)}\"}}")));
-        Assert.True(await CompareAsync(EngineOf(Items), "SELECT count(*) FROM items WHERE mode LIKE '1%'", isPostgres: true, logs));
+        Assert.True(await CompareAsync(CreateEngine(Items), "SELECT count(*) FROM items WHERE mode LIKE '1%'", isPostgres: true, logs));
         Assert.NotEqual(0, logs.TakeFetched());
     }
 
     private static StoredRecord RecordOf(string json) => new(null, Encoding.UTF8.GetBytes(json), 0);
 
-    private static IEnumerable<StoredRecord> ItemsOf(int count) =>
+    private static IEnumerable<StoredRecord> GenerateItems(int count) =>
         Enumerable.Range(0, count).Select(n => RecordOf($"{{\"n\":{n},\"price\":{n % 100}.25,\"mode\":\"M{n % 3}\"}}"));
 
-    private static Engine EngineOn(bool hasIntKeys)
+    private static Engine CreateEngineForRandomRecords(bool hasIntKeys)
     {
         var key = hasIntKeys ? "k INT" : "k STRING";
         var rest = $"KEY, {RandomRecords.Columns}) WITH (VALUE_FORMAT='JSON', PARTITIONS=1, KAFKA_TOPIC=";
-        return EngineOf(
+        return CreateEngine(
             $"CREATE STREAM l ({key} {rest}'l'); CREATE STREAM timed ({key} {rest}'l', TIMESTAMP='b'); CREATE STREAM r ({key} {rest}'r');"
                 + $"CREATE TABLE t ({key} PRIMARY {rest}'r');");
     }
 
-    private static Engine EngineOf(string statements)
+    private static Engine CreateEngine(string statements)
     {
         using var host = new TestHost();
         var engine = new Engine(host, new Dictionary<string, string>());
@@ -192,11 +192,11 @@ public sealed class VectorPathTests
     private static async Task<bool> CompareAsync(Engine engine, string query, bool isPostgres, MemoryLogs logs)
     {
         logs.UsesVectors = false;
-        var expected = await AskAsync(engine, query, isPostgres, logs);
+        var expected = await QueryAsync(engine, query, isPostgres, logs);
         logs.UsesVectors = true;
         foreach (var run in new[] { "first", "repeated" })
         {
-            var actual = await AskAsync(engine, query, isPostgres, logs);
+            var actual = await QueryAsync(engine, query, isPostgres, logs);
             var same = expected.Zip(actual).TakeWhile(pair => pair.First == pair.Second).Count();
             Assert.True(
                 expected.SequenceEqual(actual),
@@ -209,17 +209,17 @@ public sealed class VectorPathTests
     }
 
     /// <returns>The rows, the dropped records, and the error. Of several readers, only what does not depend on their race.</returns>
-    private static async Task<List<string>> AskAsync(Engine engine, string query, bool isPostgres, MemoryLogs logs)
+    private static async Task<List<string>> QueryAsync(Engine engine, string query, bool isPostgres, MemoryLogs logs)
     {
         var lines = new List<string>();
         try
         {
             var result = isPostgres
                 ? engine.Ask(PgParser.ParseSelect(query), logs, new PgDialect(PlainSession.Of(engine.Catalog)))
-                : engine.Ask(query + ";", logs);
+                : engine.RunPullQuery(query + ";", logs);
             await foreach (var row in result.Rows)
             {
-                lines.Add(TextOf(row));
+                lines.Add(FormatValue(row));
             }
 
             // The counter's type is internal to another project.
@@ -235,10 +235,10 @@ public sealed class VectorPathTests
         }
     }
 
-    private static string TextOf(object? value) => value switch
+    private static string FormatValue(object? value) => value switch
     {
         null => "null",
-        IList items => $"[{string.Join(", ", items.Cast<object?>().Select(TextOf))}]",
+        IList items => $"[{string.Join(", ", items.Cast<object?>().Select(FormatValue))}]",
         string { Length: > 100 } text => $"{text[..100]}… {text.Length}",
         _ => $"{value.GetType().Name} {Convert.ToString(value, CultureInfo.InvariantCulture)}",
     };

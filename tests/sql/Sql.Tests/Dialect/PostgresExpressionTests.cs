@@ -32,7 +32,7 @@ public sealed class PostgresExpressionTests
             else if (line is not ("" or ['-', '-', ' ', ..]))
             {
                 var parts = line.Split("  ⇒ ");
-                var actual = Respond(parts[0], session);
+                var actual = Evaluate(parts[0], session);
                 if (actual != parts[1])
                 {
                     differences.Add($"{line}, and not {actual}");
@@ -79,7 +79,7 @@ public sealed class PostgresExpressionTests
     [InlineData("'{{1},{2}}'::int[]", "error 0A000")]
     [InlineData("repeat('ab', 100000000)", "error 54000")]
     public void The_types_and_functions_of_streams_work_and_what_is_missing_is_an_error(string expression, string result) =>
-        Assert.Equal(result, Respond(expression, new Session()));
+        Assert.Equal(result, Evaluate(expression, new Session()));
 
     [Theory]
     [InlineData("(", "1", ")")]
@@ -90,13 +90,13 @@ public sealed class PostgresExpressionTests
     [InlineData("(SELECT ", "1", ")")]
     public void A_statement_that_is_nested_too_deeply_is_refused(string before, string value, string after) => Assert.Equal(
         "error 54001",
-        Respond(string.Concat(Enumerable.Repeat(before, 5000)) + value + string.Concat(Enumerable.Repeat(after, 5000)), new Session()));
+        Evaluate(string.Concat(Enumerable.Repeat(before, 5000)) + value + string.Concat(Enumerable.Repeat(after, 5000)), new Session()));
 
     [Theory]
     [InlineData("1", "integer «2000»")]
     [InlineData("price", "numeric «2000.26»")]
     public void The_longest_chain_of_operators_has_its_value(string first, string result) =>
-        Assert.Equal(result, Respond(first + string.Concat(Enumerable.Repeat(" + 1", 1999)), new Session()));
+        Assert.Equal(result, Evaluate(first + string.Concat(Enumerable.Repeat(" + 1", 1999)), new Session()));
 
     [Fact]
     public void Statements_are_split_at_semicolons_outside_of_strings_and_comments() =>
@@ -115,7 +115,7 @@ public sealed class PostgresExpressionTests
         return FunctionCatalog.Standard.With(new PgDialect(context)).CreateCompiler(scope).Compile(value);
     }
 
-    private static string Respond(string expression, Session session)
+    private static string Evaluate(string expression, Session session)
     {
         try
         {

@@ -154,15 +154,15 @@ public sealed class SubjectSchemaTests : IDisposable
         CreatePeople();
         var later = _host.Schemas.Add("people-value", SchemaFormat.Avro, Person + """, {"name": "town", "type": "string", "default": ""}]}""");
 
-        Assert.Equal("""{"name":"Ann","age":30,"town":""}""", Read(later, InsertUnder(Adults, "('Ann', 30)")));
-        Assert.Contains("adult", Assert.Throws<SqlException>(() => InsertUnder(Adults, "('Ben', 3)")).Message, StringComparison.Ordinal);
+        Assert.Equal("""{"name":"Ann","age":30,"town":""}""", Read(later, InsertWithRule(Adults, "('Ann', 30)")));
+        Assert.Contains("adult", Assert.Throws<SqlException>(() => InsertWithRule(Adults, "('Ben', 3)")).Message, StringComparison.Ordinal);
     }
 
     [Fact]
     public void A_field_that_a_rule_encrypts_is_never_written_in_clear()
     {
         CreatePeople();
-        Assert.Contains("secret", Assert.Throws<SqlException>(() => InsertUnder(Encryption, "('Ann', 30)")).Message, StringComparison.Ordinal);
+        Assert.Contains("secret", Assert.Throws<SqlException>(() => InsertWithRule(Encryption, "('Ann', 30)")).Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -172,7 +172,7 @@ public sealed class SubjectSchemaTests : IDisposable
     {
         CreatePeople();
         _host.Schemas.Add("people-value", SchemaFormat.Avro, """{"type": "record", "name": "Person", "fields": [{"name": "age", "type": "int"}]}""");
-        Assert.Contains("bypass", Assert.Throws<SqlException>(() => InsertUnder(rule, "('Ann', 30)")).Message, StringComparison.Ordinal);
+        Assert.Contains("bypass", Assert.Throws<SqlException>(() => InsertWithRule(rule, "('Ann', 30)")).Message, StringComparison.Ordinal);
     }
 
     public void Dispose() => _host.Dispose();
@@ -217,11 +217,11 @@ public sealed class SubjectSchemaTests : IDisposable
         }
     }
 
-    private byte[] InsertUnder(string rule, string row)
+    private byte[] InsertWithRule(string rule, string row)
     {
         var rules = SchemaRules.Of(null, JsonElement.Parse($$"""{"domainRules": [{{rule}}]}"""));
         var sink = _engine.Find("PEOPLE") with { Registry = new NewestWithRules(_host.Schemas, rules!) };
-        return RowInsertion.RecordOf((InsertValues)_engine.Parse($"INSERT INTO people VALUES {row};")[0], sink, _engine.Settings).Value!;
+        return RowInsertion.CreateRecord((InsertValues)_engine.Parse($"INSERT INTO people VALUES {row};")[0], sink, _engine.Settings).Value!;
     }
 
     private sealed class NewestWithRules(ISchemaRegistry schemas, SchemaRules rules) : ISchemaRegistry

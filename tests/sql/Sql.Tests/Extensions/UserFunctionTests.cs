@@ -98,7 +98,7 @@ public sealed class UserFunctionTests : IDisposable
                 """{"N": 8, "W": 3}"""));
         Assert.Contains(
             "`limit`, has to stand in the statement as a value",
-            Rejection("SELECT 1 AS k, ABOVE(n, w) AS a FROM s GROUP BY 1;"),
+            GetErrorMessage("SELECT 1 AS k, ABOVE(n, w) AS a FROM s GROUP BY 1;"),
             StringComparison.Ordinal);
     }
 
@@ -157,17 +157,17 @@ public sealed class UserFunctionTests : IDisposable
         }
     }
 
-    private string Rejection(string query) => Respond(query).GetProperty("error").GetProperty("message").GetString()!;
+    private string GetErrorMessage(string query) => RunCase(query).GetProperty("error").GetProperty("message").GetString()!;
 
     /// <returns>The values that the query has written.</returns>
     private List<string> Run(string query, params string[] rows)
     {
-        var result = Respond(query, rows);
+        var result = RunCase(query, rows);
         Assert.True(result.GetProperty("error").ValueKind == JsonValueKind.Null, result.GetRawText());
         return [.. result.GetProperty("records").EnumerateArray().Select(record => record.GetProperty("value").GetRawText())];
     }
 
-    private JsonElement Respond(string query, params string[] rows)
+    private JsonElement RunCase(string query, params string[] rows)
     {
         var testCase = new JsonObject
         {

@@ -82,7 +82,7 @@ public sealed class FunctionMemoryTests
         var type = new ArrayType(new StructType([(new string('N', 2000), SqlType.Integer)]));
         var aggregate = FunctionCatalog.Standard.FindAggregate(new Call("COUNT_DISTINCT", [new Literal(1)]), [new Compiled(type, _ => null)]);
         var maxBytes = 256L * Length;
-        Assert.InRange(Allocated(row => aggregate.Add(aggregate.Initial, row), [ValuesOf(type)[0]], maxBytes), 0, GarbageFactor * maxBytes);
+        Assert.InRange(MeasureAllocatedBytes(row => aggregate.Add(aggregate.Initial, row), [GetOrCreateValues(type)[0]], maxBytes), 0, GarbageFactor * maxBytes);
         Assert.Equal(1, _rejections);
     }
 
@@ -121,7 +121,7 @@ public sealed class FunctionMemoryTests
             {
                 var scope = new Scope([.. types.Select((type, index) => new ScopeColumn(null, $"c{index}", type))]);
                 var call = new Call(name, [.. scope.Columns.Select(column => new ColumnReference(null, column.Name))]);
-                var function = PgAggregates.Of(call, new PgCompiler(scope, _context), _context);
+                var function = PgAggregates.CreateAggregation(call, new PgCompiler(scope, _context), _context);
                 return row =>
                 {
                     var run = new Run(null!, long.MaxValue, long.MaxValue, StatementBudget.Current!.Memory);
@@ -129,7 +129,7 @@ public sealed class FunctionMemoryTests
                     var state = function.Begin();
                     for (var i = 0; i < 3; i++)
                     {
-                        state.Add(function.ArgumentsOf(row)!, run.Hold());
+                        state.Add(function.EvaluateArguments(row)!, run.Hold());
                     }
 
                     return state.Result();
@@ -149,7 +149,7 @@ public sealed class FunctionMemoryTests
         {
             var value = new Compiled(from, row => row[0]);
             Measure($"CAST AS {to}", [from], () => value.As(to).Evaluate);
-            Measure($"::{to}", [from], () => new PgCompiler(new Scope([]), _context).Cast(value, to).Evaluate);
+            Measure($"::{to}", [from], () => new PgCompiler(new Scope([]), _context).CastTo(value, to).Evaluate);
         }
 
         AssertWithinBudget();
@@ -163,9 +163,9 @@ public sealed class FunctionMemoryTests
     private static IEnumerable<SqlType[]> Bindings(Func<SqlType, IEnumerable<SqlType>> bind) =>
         AnyTypes.Select(any => bind(any).ToArray()).DistinctBy(types => string.Join<SqlType>(',', types));
 
-    private static string Shown(object? value) => $"{value}" is { Length: > 12 } text ? $"{text[..12]}…" : $"{value}";
+    private static string Abbreviate(object? value) => $"{value}" is { Length: > 12 } text ? $"{text[..12]}…" : $"{value}";
 
-    private object?[] ValuesOf(SqlType type)
+    private object?[] GetOrCreateValues(SqlType type)
     {
         if (!_values.TryGetValue(type, out var values))
         {
@@ -190,17 +190,17 @@ public sealed class FunctionMemoryTests
         DecimalType => [1.5m],
         LambdaType => [new Func<object?[], object?>(_ => true)],
         StructType => [new object?[] { 1 }],
-        MapType map => [Enumerable.Range(0, Length / 8).ToDictionary(key => (object)$"{key}", key => ItemOf(map.Value, key))],
-        ArrayType array => [.. new[] { Length / 8, 18 }.Select(count => Enumerable.Range(0, count).Select(at => ItemOf(array.Item, at)).ToList())],
+        MapType map => [Enumerable.Range(0, Length / 8).ToDictionary(key => (object)$"{key}", key => CreateItem(map.Value, key))],
+        ArrayType array => [.. new[] { Length / 8, 18 }.Select(count => Enumerable.Range(0, count).Select(at => CreateItem(array.Item, at)).ToList())],
         _ => [1L],
     };
 
-    private object? ItemOf(SqlType type, int index) => type switch
+    private object? CreateItem(SqlType type, int index) => type switch
     {
         _ when type == SqlType.String => $"{index}",
         _ when type == SqlType.Integer => index,
-        ArrayType array => new List<object?> { ItemOf(array.Item, index) },
-        _ => ValuesOf(type)[^1],
+        ArrayType array => new List<object?> { CreateItem(array.Item, index) },
+        _ => GetOrCreateValues(type)[^1],
     };
 
     /// <summary>Tries all combinations of arguments, or a fixed sample if there are too many.</summary>
@@ -217,7 +217,7 @@ public sealed class FunctionMemoryTests
             return;
         }
 
-        var choices = Array.ConvertAll(types, ValuesOf);
+        var choices = Array.ConvertAll(types, GetOrCreateValues);
         var count = choices.Aggregate(1L, (product, values) => product * values.Length);
         var random = new Random(1);
         for (var round = 0; round < Math.Min(count, MaxCalls); round++)
@@ -231,17 +231,17 @@ public sealed class FunctionMemoryTests
             }
 
             // The second budget is just too small for what the first call has allocated. The third call rules out the filling of caches.
-            var allocated = Allocated(call, arguments, 256L * Length);
+            var allocated = MeasureAllocatedBytes(call, arguments, 256L * Length);
             var maxBytes = (allocated - SlackBytes) / GarbageFactor * 9 / 10;
-            bool Exceeds() => Allocated(call, arguments, maxBytes) > (GarbageFactor * maxBytes) + SlackBytes;
+            bool Exceeds() => MeasureAllocatedBytes(call, arguments, maxBytes) > (GarbageFactor * maxBytes) + SlackBytes;
             if (maxBytes > 0 && Exceeds() && Exceeds())
             {
-                _excesses[name] = $"{name}({string.Join(" | ", arguments.Select(Shown))}) allocates {allocated} bytes with a budget of {maxBytes}";
+                _excesses[name] = $"{name}({string.Join(" | ", arguments.Select(Abbreviate))}) allocates {allocated} bytes with a budget of {maxBytes}";
             }
         }
     }
 
-    private long Allocated(Func<object?[], object?> call, object?[] arguments, long maxBytes)
+    private long MeasureAllocatedBytes(Func<object?[], object?> call, object?[] arguments, long maxBytes)
     {
         var memory = new ServiceMemory(maxBytes);
         var before = GC.GetAllocatedBytesForCurrentThread();

@@ -69,7 +69,7 @@ public sealed class StatementBudgetTests
 
         Assert.InRange(_memory.ReservedBytes, 2 << 20, 3 << 20);
         var error = Assert.Throws<SqlException>(() => budget.Add(1 << 20));
-        Assert.True(FailureClassifier.SparesRecord(error));
+        Assert.True(FailureClassifier.MayRecordBeValid(error));
         budget.Add(-100 * 100_000);
         Assert.Equal(0, _memory.ReservedBytes);
     }

@@ -32,7 +32,7 @@ public sealed class MovingAggregateTests
         {
             var start = Math.Max(0, index - preceding);
             var end = Math.Min(Count, index + following + 1);
-            Assert.Equal(end - start, aggregate.Of(start, end));
+            Assert.Equal(end - start, aggregate.EvaluateFrame(start, end));
         }
 
         Assert.InRange(steps, Count, 3 * Count);
@@ -53,7 +53,7 @@ public sealed class MovingAggregateTests
         var rows = Enumerable.Range(0, 200).Select(_ => new[] { random.Next(5) == 0 ? null : PgText.Parse(Number(), type, context) }).ToList();
         foreach (var name in names.Split(' '))
         {
-            var function = PgAggregates.Of(new Call(name, [new ColumnReference(null, "x")]), compiler, context);
+            var function = PgAggregates.CreateAggregation(new Call(name, [new ColumnReference(null, "x")]), compiler, context);
             Assert.Equal(isLinear, function.Begin().IsAssociative);
             var aggregate = new MovingAggregate(function, rows, _run.Hold(), _run.Hold(), _run);
             var end = 0;
@@ -61,8 +61,8 @@ public sealed class MovingAggregateTests
             {
                 end = Math.Clamp(end + random.Next(-1, 4), start, rows.Count);
                 var plain = function.Begin();
-                rows[start..end].ForEach(row => plain.Add(function.ArgumentsOf(row)!, _run.Hold()));
-                Assert.Equal(TextOf(plain.Result()), TextOf(aggregate.Of(start, end)));
+                rows[start..end].ForEach(row => plain.Add(function.EvaluateArguments(row)!, _run.Hold()));
+                Assert.Equal(TextOf(plain.Result()), TextOf(aggregate.EvaluateFrame(start, end)));
             }
 
             string? TextOf(object? value) => value is null ? null : PgText.Format(value, function.Result, context);

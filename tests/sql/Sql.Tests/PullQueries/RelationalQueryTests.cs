@@ -55,7 +55,7 @@ public sealed partial class RelationalQueryTests
         var wrong = new List<string>();
         foreach (var (query, rows) in Cases)
         {
-            wrong.AddRange(Differences(query, rows, await QueryAsync(engine, query, new Topics(readers))));
+            wrong.AddRange(FindDifferences(query, rows, await QueryAsync(engine, query, new Topics(readers))));
         }
 
         Assert.True(wrong.Count == 0, string.Join('\n', wrong));
@@ -81,7 +81,7 @@ public sealed partial class RelationalQueryTests
         psql.StandardInput.Close();
         var results = psql.StandardOutput.ReadToEnd().Split("@@\n")[1..];
         Assert.Equal(Cases.Count(), results.Length);
-        Assert.Empty(Cases.Zip(results).SelectMany(entry => Differences(entry.First.Query, entry.First.Rows, entry.Second.Split('\n')[..^1])));
+        Assert.Empty(Cases.Zip(results).SelectMany(entry => FindDifferences(entry.First.Query, entry.First.Rows, entry.Second.Split('\n')[..^1])));
     }
 
     [Theory]
@@ -148,7 +148,7 @@ public sealed partial class RelationalQueryTests
     public async Task In_the_dialect_of_ksqlDB_a_sum_that_exceeds_its_decimal_type_is_an_error_of_the_statement(string query)
     {
         var topics = new Topics(1) { Orders = ["""{"city":"Oslo","amount":9999.99}""", """{"city":"Oslo","amount":0.01}"""] };
-        var error = await Assert.ThrowsAsync<SqlException>(async () => await CreateEngine().Ask(query, topics).Rows.CountAsync());
+        var error = await Assert.ThrowsAsync<SqlException>(async () => await CreateEngine().RunPullQuery(query, topics).Rows.CountAsync());
         Assert.Contains("CAST them to", error.Message, StringComparison.Ordinal);
     }
 
@@ -172,7 +172,7 @@ public sealed partial class RelationalQueryTests
     [GeneratedRegex(@"\d{13}")]
     private static partial Regex Time();
 
-    private static IEnumerable<string> Differences(string query, string[] wanted, string[] rows)
+    private static IEnumerable<string> FindDifferences(string query, string[] wanted, string[] rows)
     {
         IEnumerable<string> actual = Ordered().IsMatch(query) ? rows : rows.Order(StringComparer.Ordinal);
         if (wanted.SequenceEqual(actual))
@@ -226,19 +226,19 @@ public sealed partial class RelationalQueryTests
         /// <summary>What it reports as the number of records; null for the true one.</summary>
         public long? Count { get; init; }
 
-        public IAsyncEnumerable<StoredRecord> ReadAsync(Source source, byte[]? key, CancellationToken cancellation) => Of(source).ToAsyncEnumerable();
+        public IAsyncEnumerable<StoredRecord> ReadAsync(Source source, byte[]? key, CancellationToken cancellation) => GetRecords(source).ToAsyncEnumerable();
 
-        public Task<long> CountAsync(Source source, RecordRange range, CancellationToken cancellation) => Task.FromResult(Count ?? Of(source).Length);
+        public Task<long> CountAsync(Source source, RecordRange range, CancellationToken cancellation) => Task.FromResult(Count ?? GetRecords(source).Length);
 
         public Task<IReadOnlyList<IAsyncEnumerable<StoredRecord>>> SplitAsync(
             Source source, RecordRange range, bool keepsPartitions, CancellationToken cancellation) =>
             Task.FromResult<IReadOnlyList<IAsyncEnumerable<StoredRecord>>>(
                 [
-                    .. OffsetSpan.Divide([new OffsetSpan(0, 0, Of(source).Length)], readers, keepsPartitions)
-                        .Select(part => Of(source)[(int)part[0].FromOffset..(int)part[0].EndOffset].ToAsyncEnumerable())
+                    .. OffsetSpan.Divide([new OffsetSpan(0, 0, GetRecords(source).Length)], readers, keepsPartitions)
+                        .Select(part => GetRecords(source)[(int)part[0].FromOffset..(int)part[0].EndOffset].ToAsyncEnumerable())
                 ]);
 
-        private StoredRecord[] Of(Source source) =>
+        private StoredRecord[] GetRecords(Source source) =>
             [.. (source.Topic == "orders" ? Orders : Records[source.Topic]).Select(json => new StoredRecord(null, Encoding.UTF8.GetBytes(json), 0))];
     }
 }

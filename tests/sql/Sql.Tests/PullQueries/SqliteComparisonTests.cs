@@ -21,12 +21,12 @@ public sealed class SqliteComparisonTests
         var random = new RandomQueries(seed);
         var tables = new Dictionary<string, List<object?[]>> { ["T"] = random.Table(), ["U"] = random.Table() };
         var queries = Enumerable.Range(0, Queries).Select(_ => random.Query()).ToList();
-        var results = ResponsesOf(tables, [.. queries.Select(query => query.Sql)]);
-        using var sqlite = Fill(tables);
+        var results = QueryMilena(tables, [.. queries.Select(query => query.Sql)]);
+        using var sqlite = CreateSqliteDatabase(tables);
         for (var i = 0; i < queries.Count; i++)
         {
             var (sql, isOrdered) = queries[i];
-            var wanted = Ask(sqlite, sql);
+            var wanted = QuerySqlite(sqlite, sql);
             var text = $"Seed {seed}: {sql}";
             Assert.True(results[i].TryGetProperty("rows", out var rows), $"{text}\n{results[i]}");
             var actual = rows.EnumerateArray().Select(row => string.Join(" ", row.EnumerateArray().Select(TextOf))).ToList();
@@ -40,7 +40,7 @@ public sealed class SqliteComparisonTests
         }
     }
 
-    private static List<JsonElement> ResponsesOf(Dictionary<string, List<object?[]>> tables, List<string> queries)
+    private static List<JsonElement> QueryMilena(Dictionary<string, List<object?[]>> tables, List<string> queries)
     {
         var columns = string.Join(", ", RandomQueries.Columns.Select(column => $"{column.Name} {column.Type}"));
         var statements = tables.Keys.Select(name =>
@@ -64,7 +64,7 @@ public sealed class SqliteComparisonTests
         return [.. result.RootElement.GetProperty("responses").Clone().EnumerateArray()];
     }
 
-    private static SqliteConnection Fill(Dictionary<string, List<object?[]>> tables)
+    private static SqliteConnection CreateSqliteDatabase(Dictionary<string, List<object?[]>> tables)
     {
         var connection = new SqliteConnection("Data Source=:memory:");
         connection.Open();
@@ -72,10 +72,10 @@ public sealed class SqliteComparisonTests
         {
             var columns = RandomQueries.Columns
                 .Select(column => $"{column.Name} {column.Type.Replace("STRING", "TEXT", StringComparison.Ordinal)}");
-            Command(connection, $"CREATE TABLE {name} ({string.Join(", ", columns)})").ExecuteNonQuery();
+            CreateCommand(connection, $"CREATE TABLE {name} ({string.Join(", ", columns)})").ExecuteNonQuery();
             foreach (var row in rows)
             {
-                var insert = Command(connection, $"INSERT INTO {name} VALUES ({string.Join(", ", row.Select((_, index) => $"$v{index}"))})");
+                var insert = CreateCommand(connection, $"INSERT INTO {name} VALUES ({string.Join(", ", row.Select((_, index) => $"$v{index}"))})");
                 for (var i = 0; i < row.Length; i++)
                 {
                     insert.Parameters.AddWithValue($"$v{i}", row[i] ?? DBNull.Value);
@@ -86,20 +86,20 @@ public sealed class SqliteComparisonTests
         }
 
         // SQLite takes upper and lower case for the same with LIKE, unless configured otherwise.
-        Command(connection, "PRAGMA case_sensitive_like = ON").ExecuteNonQuery();
+        CreateCommand(connection, "PRAGMA case_sensitive_like = ON").ExecuteNonQuery();
         return connection;
     }
 
-    private static SqliteCommand Command(SqliteConnection connection, string sql)
+    private static SqliteCommand CreateCommand(SqliteConnection connection, string sql)
     {
         var command = connection.CreateCommand();
         command.CommandText = sql;
         return command;
     }
 
-    private static List<string> Ask(SqliteConnection connection, string sql)
+    private static List<string> QuerySqlite(SqliteConnection connection, string sql)
     {
-        using var reader = Command(connection, sql).ExecuteReader();
+        using var reader = CreateCommand(connection, sql).ExecuteReader();
         var rows = new List<string>();
         while (reader.Read())
         {

@@ -25,7 +25,7 @@ public sealed class TopicScanTests
     public async Task Only_the_keys_that_WHERE_names_are_read_of_a_table(string where, string? keys)
     {
         var topics = new Topics(0);
-        await Respond($"SELECT * FROM t WHERE {where};", topics, "CREATE TABLE t AS SELECT id, COUNT(*) AS n FROM s GROUP BY id;");
+        await QueryRowsAsync($"SELECT * FROM t WHERE {where};", topics, "CREATE TABLE t AS SELECT id, COUNT(*) AS n FROM s GROUP BY id;");
         Assert.Equal(keys?.Split(' ') ?? [null!], topics.Keys);
     }
 
@@ -35,7 +35,7 @@ public sealed class TopicScanTests
     public async Task All_columns_of_a_key_have_to_be_named(string where, string? key)
     {
         var topics = new Topics(0);
-        await Respond(
+        await QueryRowsAsync(
             $"SELECT * FROM t WHERE {where};", topics, "CREATE STREAM two (id INT, line INT) WITH (KAFKA_TOPIC='two', FORMAT='JSON', PARTITIONS=1);",
             "CREATE TABLE t AS SELECT id, line, COUNT(*) AS n FROM two GROUP BY id, line;");
         Assert.Equal([key], topics.Keys);
@@ -45,7 +45,7 @@ public sealed class TopicScanTests
     public async Task Each_side_of_a_join_reads_the_keys_that_are_named_for_it()
     {
         var topics = new Topics(0);
-        await Respond(
+        await QueryRowsAsync(
             "SELECT * FROM t a JOIN t b ON a.n = b.n WHERE a.id = 'x' AND b.id = 'y';",
             topics,
             "CREATE TABLE t AS SELECT id, COUNT(*) AS n FROM s GROUP BY id;");
@@ -56,7 +56,7 @@ public sealed class TopicScanTests
     public async Task Nothing_more_is_read_once_LIMIT_is_reached()
     {
         var topics = new Topics(int.MaxValue);
-        Assert.Equal(3, (await Respond("SELECT * FROM s WHERE v % 2 = 0 LIMIT 3;", topics)).Count);
+        Assert.Equal(3, (await QueryRowsAsync("SELECT * FROM s WHERE v % 2 = 0 LIMIT 3;", topics)).Count);
         Assert.Equal(5, topics.Read);
     }
 
@@ -76,7 +76,7 @@ public sealed class TopicScanTests
     public async Task A_query_that_keeps_too_many_rows_ends_and_names_the_setting(string query)
     {
         var error = await Assert.ThrowsAsync<SqlException>(
-            () => Respond(query + ";", new Topics(int.MaxValue), "SET 'ksql.query.pull.max.rows.held' = '50';"));
+            () => QueryRowsAsync(query + ";", new Topics(int.MaxValue), "SET 'ksql.query.pull.max.rows.held' = '50';"));
         Assert.Contains("more than 50 of them in memory", error.Message, StringComparison.Ordinal);
         Assert.Contains("'ksql.query.pull.max.rows.held'", error.Message, StringComparison.Ordinal);
     }
@@ -84,7 +84,7 @@ public sealed class TopicScanTests
     [Fact]
     public async Task The_first_rows_of_an_order_are_found_without_keeping_all()
     {
-        var rows = await Respond(
+        var rows = await QueryRowsAsync(
             "SELECT v FROM s ORDER BY v DESC LIMIT 2 OFFSET 1;", new Topics(10_000), "SET 'ksql.query.pull.max.rows.held' = '1100';");
         Assert.Equal([9998, 9997], rows.Select(row => row[0]));
     }
@@ -122,10 +122,10 @@ public sealed class TopicScanTests
             engine.Execute(statement);
         }
 
-        return engine.Ask(query, topics);
+        return engine.RunPullQuery(query, topics);
     }
 
-    private static async Task<List<object?[]>> Respond(string query, ITopicReader topics, params string[] statements) =>
+    private static async Task<List<object?[]>> QueryRowsAsync(string query, ITopicReader topics, params string[] statements) =>
         await Ask(query, topics, statements).Rows.ToListAsync();
 
     /// <summary>Has records with the keys and values 0, 1, 2 …, and remembers what was read.</summary>

@@ -117,9 +117,9 @@ public sealed class ViewStatementTests : IDisposable
             """);
         Assert.Equal("""null {"N":1}""", LastOf("KEYED"));
         Assert.Equal("""5.001 {"AVG":2.0000000000000000}""", LastOf("MEANS"));
-        var rounded = _engine.Ask("SELECT * FROM means WHERE seen = '1970-01-01T00:00:00.005';", _host);
+        var rounded = _engine.RunPullQuery("SELECT * FROM means WHERE seen = '1970-01-01T00:00:00.005';", _host);
         Assert.Equal([5L, 2.0], Assert.Single(rounded.Rows.ToBlockingEnumerable()));
-        Assert.Equal([1L], Assert.Single(_engine.Ask("SELECT * FROM bag;", _host).Rows.ToBlockingEnumerable()));
+        Assert.Equal([1L], Assert.Single(_engine.RunPullQuery("SELECT * FROM bag;", _host).Rows.ToBlockingEnumerable()));
 
         string LastOf(string topic) => _host.Records.Where(record => record.Topic == topic)
             .Select(record => $"{Encoding.UTF8.GetString(record.Key!)} {Encoding.UTF8.GetString(record.Value!)}").Last();
@@ -132,7 +132,7 @@ public sealed class ViewStatementTests : IDisposable
             CREATE MATERIALIZED VIEW timed AS SELECT rowtime - interval '1 ms' AS rowtime, n AS windowstart FROM s;
             INSERT INTO s (ROWTIME, n) VALUES (5, 2);
             """);
-        Assert.Equal([4L, 2], Assert.Single(_engine.Ask("SELECT * FROM timed;", _host).Rows.ToBlockingEnumerable()));
+        Assert.Equal([4L, 2], Assert.Single(_engine.RunPullQuery("SELECT * FROM timed;", _host).Rows.ToBlockingEnumerable()));
         var push = PushPlan.Of((Select)_engine.Parse("SELECT * FROM timed EMIT CHANGES;")[0], _engine.Catalog, _engine.Functions);
         Assert.Equal(["ROWTIME", "WINDOWSTART"], push.Columns.Select(column => column.Name));
     }

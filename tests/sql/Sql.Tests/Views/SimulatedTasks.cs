@@ -22,15 +22,15 @@ internal sealed class SimulatedTasks
         _topology = topology;
         _random = random;
         _partitions = inputs.ToDictionary();
-        var names = topology.NamesFor(Application);
+        var names = topology.CreateTopicNames(Application);
         foreach (var (topic, count) in topology.InternalTopics)
         {
-            _partitions[names.Of(topic)] = count!.Value;
+            _partitions[names.ResolveTopic(topic)] = count!.Value;
         }
 
-        foreach (var part in Subtopology.Of(topology))
+        foreach (var part in Subtopology.SplitTopology(topology))
         {
-            var topics = part.Sources.SelectMany(source => source.Topics).Select(names.Of).ToList();
+            var topics = part.Sources.SelectMany(source => source.Topics).Select(names.ResolveTopic).ToList();
             _tasks.AddRange(Enumerable.Range(0, topics.Max(topic => _partitions[topic])).Select(number => new Instance(
                 this, part, number, [.. topics.Where(topic => number < _partitions[topic]).Select(topic => new TopicPartition(topic, number))])));
         }
@@ -54,7 +54,7 @@ internal sealed class SimulatedTasks
     }
 
     /// <summary>Lets some tasks process a few records, commit, or die.</summary>
-    public void Stir(int steps)
+    public void RunRandomSteps(int steps)
     {
         for (var i = 0; i < steps; i++)
         {
@@ -130,7 +130,7 @@ internal sealed class SimulatedTasks
                     .ForEach(record => store.Restore(record.Key, record.Value, record.TimestampMs));
             }
 
-            _positions.Keys.ToList().ForEach(_task.Read);
+            _positions.Keys.ToList().ForEach(_task.AddPartition);
             _task.Open();
         }
 

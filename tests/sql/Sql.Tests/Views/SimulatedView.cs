@@ -95,7 +95,7 @@ internal sealed class SimulatedView : IDisposable
     {
         var result = _engine.Ask(_query, _host, _dialect);
         List<Column> columns = [.. result.Columns.Select(column => new Column(column.Name, column.Type))];
-        return [.. result.Rows.ToBlockingEnumerable().Select(row => TextOf(row, columns)).Order(StringComparer.Ordinal)];
+        return [.. result.Rows.ToBlockingEnumerable().Select(row => FormatRow(row, columns)).Order(StringComparer.Ordinal)];
     }
 
     public void Dispose() => _host.Dispose();
@@ -107,7 +107,7 @@ internal sealed class SimulatedView : IDisposable
             return "";
         }
 
-        return Plan.Keys.Count == 0 ? (string)key[0]! : TextOf(key, Plan.Keys);
+        return Plan.Keys.Count == 0 ? (string)key[0]! : FormatRow(key, Plan.Keys);
     }
 
     private string? FormatResult(object?[]? key, object?[]? row)
@@ -118,9 +118,9 @@ internal sealed class SimulatedView : IDisposable
         }
 
         var keyValues = key?.Take(Plan.Keys.Count) ?? [];
-        return TextOf([.. keyValues, .. row], [.. Plan.Keys, .. Plan.Values]);
+        return FormatRow([.. keyValues, .. row], [.. Plan.Keys, .. Plan.Values]);
     }
 
-    private string TextOf(object?[] row, IReadOnlyList<Column> columns) =>
+    private string FormatRow(object?[] row, IReadOnlyList<Column> columns) =>
         string.Join('|', row.Select((value, index) => value is null ? "null" : PgText.Format(value, columns[index].Type, _context)));
 }

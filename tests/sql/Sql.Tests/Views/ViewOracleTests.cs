@@ -35,7 +35,7 @@ public sealed class ViewOracleTests
         foreach (var rows in new RandomViews(new Random(3)).Inputs(50).Chunk(6))
         {
             Array.ForEach(rows, view.Write);
-            view.Tasks.Stir(10);
+            view.Tasks.RunRandomSteps(10);
             view.Settle();
         }
 
@@ -51,7 +51,7 @@ public sealed class ViewOracleTests
         foreach (var seed in TestProfile.Seeds(usual: 4, nightly: 200).Select(seed => 1000 + seed))
         {
             var (inputs, results) = Compare(seed, isPostgres: true);
-            var script = LoadOf(inputs) + string.Concat(results.Select(result => $"{result.Sql};\nSELECT '{Separator}';\n"));
+            var script = CreateLoadScript(inputs) + string.Concat(results.Select(result => $"{result.Sql};\nSELECT '{Separator}';\n"));
             var psql = ExternalProgram.Run(
                 new ProcessStartInfo("psql", ["-XqAt", "-P", "null=null", "-v", "ON_ERROR_STOP=1", $"postgres://postgres@127.0.0.1:{server.Port}"]),
                 Encoding.UTF8.GetBytes(script));
@@ -80,7 +80,7 @@ public sealed class ViewOracleTests
                 foreach (var (index, row) in inputs.Index())
                 {
                     view.Write(row);
-                    view.Tasks.Stir(random.Next(4));
+                    view.Tasks.RunRandomSteps(random.Next(4));
                     if (index == InputRows / 2)
                     {
                         AssertEqual(view.AskOnce(), view.Settle(), what);
@@ -111,7 +111,7 @@ public sealed class ViewOracleTests
         }
     }
 
-    private static string LoadOf(List<InputRow> inputs)
+    private static string CreateLoadScript(List<InputRow> inputs)
     {
         var script = new StringBuilder("SET jit = off;\n");
         foreach (var source in new[] { "s", "r", "u" })

@@ -189,7 +189,7 @@ public sealed class ViewPlanTests
         for (var i = 0; i < 16; i++)
         {
             view.Write(new InputRow("u", random.Next(7), 1, new string((char)('a' + random.Next(9)), 900_000), i, StartMs, IsDeletion: i % 5 == 4));
-            view.Tasks.Stir(1);
+            view.Tasks.RunRandomSteps(1);
         }
 
         Assert.Equal(view.AskOnce(), view.Settle());
@@ -234,7 +234,7 @@ public sealed class ViewPlanTests
         for (var i = first * 6; i < end * 6; i++)
         {
             view.Write(new InputRow(i % 12 < 6 ? "s" : "r", i, i % 4, text, i % 17, StartMs + (i * 1000L / 6)));
-            view.Tasks.Stir(i % 5 == 0 ? 1 : 0);
+            view.Tasks.RunRandomSteps(i % 5 == 0 ? 1 : 0);
         }
     }
 }

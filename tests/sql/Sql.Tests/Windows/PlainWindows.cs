@@ -61,11 +61,11 @@ public sealed class PlainWindows
 
         if (kind == "SESSION")
         {
-            Sessions(isFinal);
+            ComputeSessions(isFinal);
         }
         else
         {
-            Times(isFinal);
+            ComputeTimeWindows(isFinal);
         }
     }
 
@@ -80,7 +80,7 @@ public sealed class PlainWindows
     /// <summary>How many records came too late for some window.</summary>
     public int Late { get; private set; }
 
-    private static string Sum(IEnumerable<Reading> group)
+    private static string FormatAggregates(IEnumerable<Reading> group)
     {
         var readings = group.ToList();
         var values = readings.Select(reading => reading.Value).OfType<int>().ToList();
@@ -92,7 +92,7 @@ public sealed class PlainWindows
     }
 
     /// <summary>A window takes records until stream time reaches its end plus the grace period.</summary>
-    private void Times(bool isFinal)
+    private void ComputeTimeWindows(bool isFinal)
     {
         var now = 0L;
         var groups = new SortedDictionary<(long Start, string Sensor), List<Reading>>();
@@ -121,7 +121,7 @@ public sealed class PlainWindows
                 group.Add(reading);
                 if (!isFinal)
                 {
-                    Output.Add(new Reported(reading.Sensor, start, start + _size, Sum(group), group.Max(grouped => grouped.Time)));
+                    Output.Add(new Reported(reading.Sensor, start, start + _size, FormatAggregates(group), group.Max(grouped => grouped.Time)));
                 }
             }
         }
@@ -131,7 +131,7 @@ public sealed class PlainWindows
             Output.AddRange(groups.Where(group => group.Key.Start + _size + _grace <= now)
                 .Select(
                     group =>
-                        new Reported(group.Key.Sensor, group.Key.Start, group.Key.Start + _size, Sum(group.Value),
+                        new Reported(group.Key.Sensor, group.Key.Start, group.Key.Start + _size, FormatAggregates(group.Value),
                             group.Value.Max(reading => reading.Time))));
         }
     }
@@ -140,7 +140,7 @@ public sealed class PlainWindows
     /// A record joins all sessions of its sensor that are no farther away than the gap, and makes one of them. Sessions that are closed take no part,
     /// and a record that would begin such a one is late.
     /// </summary>
-    private void Sessions(bool isFinal)
+    private void ComputeSessions(bool isFinal)
     {
         var now = 0L;
         var sessions = new List<List<(int Number, Reading Reading)>>();
@@ -151,7 +151,7 @@ public sealed class PlainWindows
                 session[0].Reading.Sensor,
                 session.Min(entry => entry.Reading.Time),
                 end,
-                isGone ? null : Sum(session.OrderBy(entry => entry.Number).Select(entry => entry.Reading)),
+                isGone ? null : FormatAggregates(session.OrderBy(entry => entry.Number).Select(entry => entry.Reading)),
                 end);
         }
 

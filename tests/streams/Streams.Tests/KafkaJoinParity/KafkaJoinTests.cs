@@ -38,7 +38,7 @@ public sealed class KafkaJoinTests
                 var expected = topic.Select(record => record!.ToJsonString()).ToList();
                 // Some changelogs have no time of their own in Kafka Streams.
                 var hasTime = topic.First()![3] is not null;
-                var actual = driver.ReadAll<byte[], byte[]>(topic.Key).Select(record => Print(topic.Key, record, hasTime)).ToList();
+                var actual = driver.ReadAll<byte[], byte[]>(topic.Key).Select(record => FormatRecord(topic.Key, record, hasTime)).ToList();
                 if (topology == "foreign-join-with-itself" && !IsInternal(topic.Key))
                 {
                     // Only here do responses come too late, for which Milena writes a tombstone and Kafka Streams does not.
@@ -78,16 +78,16 @@ public sealed class KafkaJoinTests
         });
     }
 
-    private static string Print(string topic, Record<byte[], byte[]> record, bool hasTime)
+    private static string FormatRecord(string topic, Record<byte[], byte[]> record, bool hasTime)
     {
-        var key = Text(record.HasKey ? record.Key : null);
-        var value = Text(record.HasValue ? record.Value : null);
+        var key = FormatBytes(record.HasKey ? record.Key : null);
+        var value = FormatBytes(record.HasValue ? record.Value : null);
         long? timestampMs = hasTime ? record.Timestamp.ToUnixTimeMilliseconds() : null;
         return new JsonArray(topic, key, value, timestampMs).ToJsonString();
     }
 
     /// <summary>Text as it is, other bytes in hexadecimal digits.</summary>
-    private static string? Text(byte[]? bytes)
+    private static string? FormatBytes(byte[]? bytes)
     {
         if (bytes is null)
         {

@@ -34,7 +34,7 @@ public sealed class KafkaResultTests
 
             var expected = run["outputs"]!.AsArray().Select(record => record!.ToJsonString()).ToList();
             var topics = run["outputs"]!.AsArray().Select(record => record![0]!.GetValue<string>()).Distinct();
-            var actual = topics.SelectMany(topic => driver.ReadAll<byte[], byte[]>(topic).Select(record => Print(topic, record))).ToList();
+            var actual = topics.SelectMany(topic => driver.ReadAll<byte[], byte[]>(topic).Select(record => FormatRecord(topic, record))).ToList();
             Assert.Equal(expected, actual);
         }
     }
@@ -48,15 +48,15 @@ public sealed class KafkaResultTests
         Assert.Equal(Recorded[topology].First()["description"]!.GetValue<string>(), builder.Build().Describe());
     }
 
-    private static string Print(string topic, Record<byte[], byte[]> record)
+    private static string FormatRecord(string topic, Record<byte[], byte[]> record)
     {
-        var key = Text(record.HasKey ? record.Key : null);
-        var value = Text(record.HasValue ? record.Value : null);
+        var key = FormatBytes(record.HasKey ? record.Key : null);
+        var value = FormatBytes(record.HasValue ? record.Value : null);
         return new JsonArray(topic, key, value, record.Timestamp.ToUnixTimeMilliseconds()).ToJsonString();
     }
 
     /// <summary>Text as it is, other bytes in hexadecimal digits.</summary>
-    private static string? Text(byte[]? bytes)
+    private static string? FormatBytes(byte[]? bytes)
     {
         if (bytes is null)
         {

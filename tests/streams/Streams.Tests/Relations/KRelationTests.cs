@@ -93,7 +93,7 @@ public sealed class KRelationTests
             IsAtLeastOnce = isAtLeastOnce,
         };
         var task = new StreamTask(builder.Build(), builder.Build().Nodes, context, ErrorHandling.Fails);
-        task.Read(new("words", partition));
+        task.AddPartition(new("words", partition));
         task.Add(new ConsumedRecord<byte[], byte[]>("words", partition, 0, DateTimeOffset.UnixEpoch, null, "a"u8.ToArray(), []));
         var error = Assert.Throws<StreamsException>(() =>
         {

@@ -22,16 +22,16 @@ public sealed class AsyncCallTests
         Assert.Equal(["a1", "b1"], begun.Keys.Order());
 
         begun["b1"].SetResult("B1");
-        task.RunOn();
+        task.RunAfterNextCall();
         Assert.Equal([("out", "b", "B1")], task.Sent);
         Assert.Empty(_begun);
 
         begun["a1"].SetResult("A1");
-        task.RunOn();
+        task.RunAfterNextCall();
         var (value, end) = NextCall();
         Assert.Equal("a2", value);
         end.SetResult("A2");
-        task.RunOn();
+        task.RunAfterNextCall();
         Assert.Equal([("out", "b", "B1"), ("out", "a", "A1"), ("out", "a", "A2")], task.Sent);
     }
 
@@ -47,15 +47,15 @@ public sealed class AsyncCallTests
         Assert.Equal(0, PositionOf(task));
 
         begun["1"].SetResult("");
-        task.RunOn();
+        task.RunAfterNextCall();
         Assert.Equal(0, PositionOf(task));
 
         begun["0"].SetResult("");
-        task.RunOn();
+        task.RunAfterNextCall();
         Assert.Equal(2, PositionOf(task));
 
         begun["2"].SetResult("");
-        task.RunOn();
+        task.RunAfterNextCall();
         Assert.Equal(3, PositionOf(task));
     }
 
@@ -74,7 +74,7 @@ public sealed class AsyncCallTests
         Assert.Equal(0, task.Waiting);
         Assert.Empty(_begun);
         first.End.SetResult("");
-        task.RunOn();
+        task.RunAfterNextCall();
         Assert.Equal("c", NextCall().Value);
         second.End.SetResult("");
     }
@@ -98,13 +98,13 @@ public sealed class AsyncCallTests
         Assert.Empty(_begun);
 
         first.End.SetResult("");
-        task.RunOn();
+        task.RunAfterNextCall();
         Assert.Equal(0, task.Waiting);
         second.End.SetResult("");
         NextCall().End.SetResult("");
         while (task.Sent.Count < 3)
         {
-            task.RunOn();
+            task.RunAfterNextCall();
         }
 
         Assert.True(wakes.Wait(Wait.Timeout), "The task was not notified of each call that ended.");
@@ -114,7 +114,7 @@ public sealed class AsyncCallTests
     public void A_call_that_fails_is_tried_again_after_twice_the_time_of_before()
     {
         var calls = 0;
-        using var driver = Drive(
+        using var driver = CreateDriver(
             (_, _) =>
             {
                 calls++;
@@ -144,7 +144,7 @@ public sealed class AsyncCallTests
     [Fact]
     public void A_call_that_fails_for_good_stops_its_task_and_names_the_record()
     {
-        using var driver = Drive(
+        using var driver = CreateDriver(
             (_, _) => throw new IOException("the service is gone"), new AsyncCalls { RetryIf = error => error is not IOException });
         var error = Assert.Throws<StreamsException>(() => driver.Send("in", "a", "1"));
         Assert.Contains("in", error.Message, StringComparison.Ordinal);
@@ -161,9 +161,9 @@ public sealed class AsyncCallTests
         task.Add("in", "a", "good");
         task.Run();
         NextCall().End.SetException(new IOException("no"));
-        task.RunOn();
+        task.RunAfterNextCall();
         NextCall().End.SetResult("fine");
-        task.RunOn();
+        task.RunAfterNextCall();
         Assert.Equal([("out", "a", "fine")], task.Sent);
         var failed = Assert.Single(dead);
         Assert.Equal("bad"u8.ToArray(), failed.Record.Value);
@@ -175,7 +175,7 @@ public sealed class AsyncCallTests
     public void A_call_that_takes_too_long_has_failed()
     {
         var never = new TaskCompletionSource<string>();
-        using var driver = Drive((_, _) => never.Task, new AsyncCalls { Retries = 0, Timeout = TimeSpan.FromMilliseconds(10) });
+        using var driver = CreateDriver((_, _) => never.Task, new AsyncCalls { Retries = 0, Timeout = TimeSpan.FromMilliseconds(10) });
         Assert.IsType<TimeoutException>(Assert.Throws<StreamsException>(() => driver.Send("in", "a", "1")).InnerException);
     }
 
@@ -201,21 +201,21 @@ public sealed class AsyncCallTests
             () => stream.MapValuesAsync((value, _) => Task.FromResult(value), new AsyncCalls { Timeout = TimeSpan.Zero }));
     }
 
-    private static Topology Describe(Func<string, CancellationToken, Task<string>> call, AsyncCalls options)
+    private static Topology BuildTopology(Func<string, CancellationToken, Task<string>> call, AsyncCalls options)
     {
         var builder = new StreamsBuilder();
         builder.Stream<string, string>("in").MapValuesAsync(call, options).To("out");
         return builder.Build();
     }
 
-    private static TopologyTestDriver Drive(Func<string, CancellationToken, Task<string>> call, AsyncCalls options) => new(Describe(call, options));
+    private static TopologyTestDriver CreateDriver(Func<string, CancellationToken, Task<string>> call, AsyncCalls options) => new(BuildTopology(call, options));
 
     private static long PositionOf(TestTask task) => task.Task.Positions.Single(position => position.Key == new TopicPartition("in", 0)).Value.Offset;
 
     private TestTask Start(AsyncCalls options, ErrorHandling? errors = null)
     {
         var task = new TestTask(
-            Describe(
+            BuildTopology(
                 (value, _) =>
                 {
                     var end = new TaskCompletionSource<string>();

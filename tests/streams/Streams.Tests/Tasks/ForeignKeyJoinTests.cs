@@ -17,7 +17,7 @@ public sealed class ForeignKeyJoinTests
         for (var seed = 1; seed <= 300; seed++)
         {
             var random = new Random(seed);
-            var tasks = new Tasks(Describe(isLeft), random);
+            var tasks = new Tasks(BuildTopology(isLeft), random);
             var references = new Dictionary<string, string?>();
             var names = new Dictionary<string, string?>();
             for (var i = 0; i < 40; i++)
@@ -61,7 +61,7 @@ public sealed class ForeignKeyJoinTests
 
     private static string? Join(string reference, string? name, bool isLeft) => name is null && !isLeft ? null : $"{reference}+{name}";
 
-    private static Topology Describe(bool isLeft)
+    private static Topology BuildTopology(bool isLeft)
     {
         var builder = new StreamsBuilder();
         var a = builder.Table<string, string>("a");
@@ -84,7 +84,7 @@ public sealed class ForeignKeyJoinTests
         public Tasks(Topology topology, Random random)
         {
             _random = random;
-            foreach (var part in Subtopology.Of(topology))
+            foreach (var part in Subtopology.SplitTopology(topology))
             {
                 for (var partition = 0; partition < 2; partition++)
                 {
@@ -132,7 +132,7 @@ public sealed class ForeignKeyJoinTests
             var ((topic, partition, _), queue) = ways[_random.Next(ways.Count)];
             var (key, value) = queue.Dequeue();
             var task = _tasks.Single(task => task.Id.Partition == partition && task.Reads(topic));
-            task.Read(new TopicPartition(topic, partition));
+            task.AddPartition(new TopicPartition(topic, partition));
             task.Add(new ConsumedRecord<byte[], byte[]>(topic, partition, _sent++, DateTimeOffset.UnixEpoch, key, value, []));
             while (task.Process())
             {

@@ -10,42 +10,42 @@ public sealed class ProcessorTests
     public void An_action_that_is_scheduled_by_the_clock_is_called_until_it_is_ended()
     {
         IDisposable schedule = null!;
-        using var driver = Drive(processor => schedule = processor.Tell(TimeSpan.FromSeconds(10), PunctuationTime.Clock));
+        using var driver = CreateDriver(processor => schedule = processor.SchedulePunctuation(TimeSpan.FromSeconds(10), PunctuationTime.Clock));
         driver.Advance(TimeSpan.FromSeconds(9));
-        Assert.Empty(Times(driver));
+        Assert.Empty(ReadPunctuationTimes(driver));
         driver.Advance(TimeSpan.FromSeconds(1));
-        Assert.Equal([10], Times(driver));
+        Assert.Equal([10], ReadPunctuationTimes(driver));
         // Missed calls are not made up for.
         driver.Advance(TimeSpan.FromSeconds(35));
-        Assert.Equal([45], Times(driver));
+        Assert.Equal([45], ReadPunctuationTimes(driver));
         driver.Advance(TimeSpan.FromSeconds(5));
-        Assert.Equal([50], Times(driver));
+        Assert.Equal([50], ReadPunctuationTimes(driver));
         schedule.Dispose();
         driver.Advance(TimeSpan.FromSeconds(50));
-        Assert.Empty(Times(driver));
+        Assert.Empty(ReadPunctuationTimes(driver));
     }
 
     [Fact]
     public void An_action_that_is_scheduled_by_the_time_of_records_stands_still_with_them()
     {
-        using var driver = Drive(processor => processor.Tell(TimeSpan.FromSeconds(10), PunctuationTime.Stream));
+        using var driver = CreateDriver(processor => processor.SchedulePunctuation(TimeSpan.FromSeconds(10), PunctuationTime.Stream));
         driver.Advance(TimeSpan.FromSeconds(100));
-        Assert.Empty(Times(driver));
+        Assert.Empty(ReadPunctuationTimes(driver));
         driver.Send("in", "a", "1", Start + TimeSpan.FromSeconds(3));
         driver.Send("in", "a", "1", Start + TimeSpan.FromSeconds(9));
         driver.Send("in", "a", "1", Start + TimeSpan.FromSeconds(10));
-        Assert.Equal([3, 10], Times(driver));
+        Assert.Equal([3, 10], ReadPunctuationTimes(driver));
     }
 
     [Fact]
     public void A_schedule_may_begin_at_a_time_that_is_given()
     {
-        using var driver = Drive(processor => processor.Tell(TimeSpan.FromSeconds(60), PunctuationTime.Clock, Start - TimeSpan.FromSeconds(45)));
+        using var driver = CreateDriver(processor => processor.SchedulePunctuation(TimeSpan.FromSeconds(60), PunctuationTime.Clock, Start - TimeSpan.FromSeconds(45)));
         driver.Advance(TimeSpan.FromSeconds(14));
-        Assert.Empty(Times(driver));
+        Assert.Empty(ReadPunctuationTimes(driver));
         driver.Advance(TimeSpan.FromSeconds(1));
         driver.Advance(TimeSpan.FromSeconds(60));
-        Assert.Equal([15, 75], Times(driver));
+        Assert.Equal([15, 75], ReadPunctuationTimes(driver));
     }
 
     [Fact]
@@ -121,14 +121,14 @@ public sealed class ProcessorTests
         Assert.Equal("12", Assert.Single(driver.ReadAll<string, string>("out")).Value);
     }
 
-    private static TopologyTestDriver Drive(Action<Clock> open) =>
+    private static TopologyTestDriver CreateDriver(Action<Clock> open) =>
         new(
             new Topology().AddSource<string, string>("source", "in").AddProcessor("clock", () => new Clock(open), "source")
                 .AddSink<string, long>("sink", "out", ["clock"]),
             Start);
 
     /// <summary>When the actions were called, in seconds from the start.</summary>
-    private static IEnumerable<long> Times(TopologyTestDriver driver) => driver.ReadAll<string, long>("out").Select(record => record.Value);
+    private static IEnumerable<long> ReadPunctuationTimes(TopologyTestDriver driver) => driver.ReadAll<string, long>("out").Select(record => record.Value);
 
     private sealed class Clock(Action<Clock> open) : Processor<string, string, string, long>
     {
@@ -138,7 +138,7 @@ public sealed class ProcessorTests
         {
         }
 
-        public IDisposable Tell(TimeSpan interval, PunctuationTime by, DateTimeOffset? start = null) =>
+        public IDisposable SchedulePunctuation(TimeSpan interval, PunctuationTime by, DateTimeOffset? start = null) =>
             Context.Schedule(interval, by, now => Context.Forward(new Record<string, long>("", (long)(now - Start).TotalSeconds, now)), start);
     }
 

@@ -54,8 +54,8 @@ public sealed class RecordCacheTests
         using var second = new TestTask(topology);
         foreach (var (partition, position) in first.Task.Positions)
         {
-            second.Task.Read(partition);
-            second.Task.QueueOf(partition).Restore(TaskTimes.Read(position.Metadata, second.Task.Context));
+            second.Task.AddPartition(partition);
+            second.Task.GetQueue(partition).Restore(TaskTimes.Read(position.Metadata, second.Task.Context));
         }
 
         seen.Clear();

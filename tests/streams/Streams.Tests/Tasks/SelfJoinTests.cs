@@ -8,8 +8,8 @@ public sealed class SelfJoinTests
     [Fact]
     public void One_store_gives_the_same_results_and_continues_from_the_changelog_of_two()
     {
-        using var two = new TestTask(Describe(hasOneStore: false));
-        using var one = new TestTask(Describe(hasOneStore: true));
+        using var two = new TestTask(BuildTopology(hasOneStore: false));
+        using var one = new TestTask(BuildTopology(hasOneStore: true));
         var random = new Random(1);
         two.Task.Open();
         for (var now = 100; now < 700; now++)
@@ -45,7 +45,7 @@ public sealed class SelfJoinTests
         Assert.Throws<ArgumentException>(() => stream.Join(stream.Filter((_, _) => true), (left, right) => left + right, Windows, stores));
     }
 
-    private static Topology Describe(bool hasOneStore)
+    private static Topology BuildTopology(bool hasOneStore)
     {
         var builder = new StreamsBuilder();
         var stream = builder.Stream<string, string>("in");

@@ -55,7 +55,7 @@ public sealed class StandbyAssignmentTests
     [Fact]
     public void Tags_leave_the_subscription_info_readable_for_versions_without_them()
     {
-        var info = new SubscriptionInfo("x", null, [], [new TaskId(3, 4)]) { Tags = [SubscriptionInfo.TagOf(new("a zone", "1_2\n3_4"))] };
+        var info = new SubscriptionInfo("x", null, [], [new TaskId(3, 4)]) { Tags = [SubscriptionInfo.FormatTag(new("a zone", "1_2\n3_4"))] };
         Assert.Equal("\nx\n\n3_4 a%20zone=1_2%0A3_4"u8.ToArray(), info.Write());
         Assert.Equal(info.Tags, SubscriptionInfo.Read(info.Write())!.Tags);
         Assert.Equal(info.Ready, SubscriptionInfo.Read(info.Write())!.Ready);

@@ -19,7 +19,7 @@ public sealed class TaskIdlingTests : IDisposable
         _task = new TestTask(builder.Build());
         foreach (var topic in _lags.Keys)
         {
-            _task.Task.Read(new TopicPartition(topic, 0));
+            _task.Task.AddPartition(new TopicPartition(topic, 0));
         }
 
         _task.Task.Open();
@@ -71,7 +71,7 @@ public sealed class TaskIdlingTests : IDisposable
         _lags["c"] = null;
         var empty = new EmptyPartitions(TimeSpan.Zero, _clock);
         Assert.False(MayProceed(empty));
-        _task.Task.Leave(new TopicPartition("c", 0));
+        _task.Task.RemovePartition(new TopicPartition("c", 0));
         Assert.True(MayProceed(empty));
         _task.Run();
         Assert.Single(_task.Sent);

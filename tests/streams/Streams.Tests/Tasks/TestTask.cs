@@ -21,7 +21,7 @@ internal sealed class TestTask : IOutput, IDisposable
         {
             MaxWaitingBytes = heldBytes,
             HoldsUpdates = heldBytes > 0,
-            Watermarks = new Watermarks(hasWatermarks ? TimedTopic.Of(topology) : []),
+            Watermarks = new Watermarks(hasWatermarks ? TimedTopic.FindAll(topology) : []),
         };
         Task = new StreamTask(topology, topology.Nodes, context, errors ?? ErrorHandling.Fails);
     }
@@ -29,7 +29,7 @@ internal sealed class TestTask : IOutput, IDisposable
     public StreamTask Task { get; }
 
     /// <summary>Records that the task has not taken yet.</summary>
-    public int Waiting => Task.Partitions.Sum(partition => Task.QueueOf(partition).Count);
+    public int Waiting => Task.Partitions.Sum(partition => Task.GetQueue(partition).Count);
 
     /// <summary>What was written to topics, as topic, key and value.</summary>
     public List<(string Topic, string? Key, string? Value)> Sent { get; } = [];
@@ -83,7 +83,7 @@ internal sealed class TestTask : IOutput, IDisposable
     }
 
     /// <summary>Waits until a call has ended, and goes on from there.</summary>
-    public void RunOn()
+    public void RunAfterNextCall()
     {
         Assert.True(Task.Context.Calls.Wait(Wait.Timeout), "No call runs.");
         Run();
@@ -93,7 +93,7 @@ internal sealed class TestTask : IOutput, IDisposable
 
     private void Add(string topic, byte[]? key, byte[]? value, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
-        Task.Read(new TopicPartition(topic, 0));
+        Task.AddPartition(new TopicPartition(topic, 0));
         var offset = _offsets.GetValueOrDefault(topic, -1) + 1;
         _offsets[topic] = offset;
         Task.Add(new ConsumedRecord<byte[], byte[]>(topic, 0, offset, DateTimeOffset.FromUnixTimeMilliseconds(timestampMs), key, value, headers));

@@ -31,7 +31,7 @@ public sealed class UpstreamTimesTests
         }
 
         var upstream = new Upstream(new Dictionary<string, bool>(), topic => topic is "root" or "other" ? null :
-            [.. writers.Index().Where(writer => writer.Item.To == topic).Select(writer => Copying($"w{writer.Index}", writer.Item, keepsTimes))]);
+            [.. writers.Index().Where(writer => writer.Item.To == topic).Select(writer => CreateCopyingWriter($"w{writer.Index}", writer.Item, keepsTimes))]);
         var times = new UpstreamTimes();
         var reportedMs = -1L;
         var latestMs = -1L;
@@ -80,7 +80,7 @@ public sealed class UpstreamTimesTests
     [InlineData(false, -1)]
     public void A_backlog_holds_windows_at_the_time_of_the_slowest_task_if_results_keep_their_times(bool keepsTimes, long expectedMs)
     {
-        var upstream = new Upstream(new Dictionary<string, bool>(), topic => topic == "out" ? [Copying("w", ("in", "out"), keepsTimes)] : null);
+        var upstream = new Upstream(new Dictionary<string, bool>(), topic => topic == "out" ? [CreateCopyingWriter("w", ("in", "out"), keepsTimes)] : null);
         var graph = new UpstreamGraph(upstream, "reader");
         var read = graph.Add("out", keepsTimes: true);
         UpstreamPosition[] positions = [new(new("in", 0), 5, 10, "time=400"), new(new("in", 1), 9, 10, "time=900"), new(new("in", 2), 0, 0, "")];
@@ -92,7 +92,7 @@ public sealed class UpstreamTimesTests
     public void A_loop_of_writers_does_not_wait_for_itself()
     {
         var upstream = new Upstream(
-            new Dictionary<string, bool>(), topic => [Copying($"to-{topic}", (topic == "a" ? "b" : "a", topic), keepsTimes: true)]);
+            new Dictionary<string, bool>(), topic => [CreateCopyingWriter($"to-{topic}", (topic == "a" ? "b" : "a", topic), keepsTimes: true)]);
         var graph = new UpstreamGraph(upstream, "reader");
         var read = graph.Add("a", keepsTimes: true);
 
@@ -122,7 +122,7 @@ public sealed class UpstreamTimesTests
         }
     }
 
-    private static UpstreamWriter Copying(string application, (string From, string To) topics, bool keepsTimes)
+    private static UpstreamWriter CreateCopyingWriter(string application, (string From, string To) topics, bool keepsTimes)
     {
         var builder = new StreamsBuilder();
         builder.Stream<string, string>(topics.From).To(topics.To);

@@ -61,7 +61,7 @@ public sealed class DiskWindowTests : IDisposable
 
             if (i % 500 == 0)
             {
-                Assert.Equal(All(expected, start, to), All(actual, start, to));
+                Assert.Equal(FetchAllSorted(expected, start, to), FetchAllSorted(actual, start, to));
                 hasWritten |= Directory.GetDirectories(_folder).Length > 0;
             }
         }
@@ -99,8 +99,8 @@ public sealed class DiskWindowTests : IDisposable
             if (i is 4000 or 5500)
             {
                 // A slow writer holds the expiry back for a while.
-                expected.Limit(i == 4000 ? now : long.MaxValue);
-                actual.Limit(i == 4000 ? now : long.MaxValue);
+                expected.SetExpiryLimit(i == 4000 ? now : long.MaxValue);
+                actual.SetExpiryLimit(i == 4000 ? now : long.MaxValue);
             }
 
             if (i % 3000 == 0)
@@ -164,10 +164,10 @@ public sealed class DiskWindowTests : IDisposable
     private static bool IsSingleTaskWithWindows(string name)
     {
         var topology = TaskRun.Build(name);
-        return topology.Stores.Values.Any(store => store.Retention is not null) && Subtopology.Of(topology).Count == 1;
+        return topology.Stores.Values.Any(store => store.Retention is not null) && Subtopology.SplitTopology(topology).Count == 1;
     }
 
-    private static List<string> All(WindowEntries windows, long from, long to)
+    private static List<string> FetchAllSorted(WindowEntries windows, long from, long to)
     {
         var all = windows.FetchAll(from, to);
         Assert.Equal(

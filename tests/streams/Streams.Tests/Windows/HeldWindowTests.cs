@@ -27,7 +27,7 @@ public sealed class HeldWindowTests
         Kinds[kind](builder.Stream<string, string>("in").GroupBy((_, value) => value, name: "groups"))
             .ToStream().Map((key, count) => (key.Key, $"{key.Window.StartMs} {key.Window.EndMs} {count}")).To("out");
         using var task = new TestTask(builder.Build(), hasWatermarks: isHeld);
-        task.Task.Read(new TopicPartition("test-groups-repartition", 0));
+        task.Task.AddPartition(new TopicPartition("test-groups-repartition", 0));
         task.Task.Open();
         var random = new Random(6);
         for (var i = 0; i < 2000; i++)

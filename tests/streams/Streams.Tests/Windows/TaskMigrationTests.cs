@@ -67,7 +67,7 @@ public sealed class TaskMigrationTests
     /// <summary>
     /// Records without a partner go on at the next search for them, and until then a late one may come. When that is depends on where the task began.
     /// </summary>
-    public static TheoryData<string> NamesWithoutSearches => [.. All.Where(name => !Searches(name))];
+    public static TheoryData<string> NamesWithoutSearches => [.. All.Where(name => !HasUnmatchedStore(name))];
 
     [Theory]
     [MemberData(nameof(NamesWithoutSearches))]
@@ -91,7 +91,7 @@ public sealed class TaskMigrationTests
 
     private static IEnumerable<string> All =>
         Topologies.All.Keys.Concat(JoinTopologies.All.Keys)
-            .Where(name => name != "limit-not-logged" && Subtopology.Of(TaskRun.Build(name)).Count == 1);
+            .Where(name => name != "limit-not-logged" && Subtopology.SplitTopology(TaskRun.Build(name)).Count == 1);
 
     private static void Compare(string topology, IReadOnlyList<(string Key, string? Value, long TimestampMs)> records)
     {
@@ -101,7 +101,7 @@ public sealed class TaskMigrationTests
         first.Send(records.Take(70));
         first.Commit();
         first.Send(records.Take(120).Skip(70));
-        var second = first.Moved();
+        var second = first.Migrate();
         second.Send(records.Skip(120));
         Assert.NotEmpty(second.Written);
         AssertSame(topology, whole.Written, [.. first.Written, .. second.Written]);
@@ -109,7 +109,7 @@ public sealed class TaskMigrationTests
 
     private static void AssertSame(string topology, List<string> expected, List<string> actual)
     {
-        if (Searches(topology))
+        if (HasUnmatchedStore(topology))
         {
             expected.Sort();
             actual.Sort();
@@ -118,6 +118,6 @@ public sealed class TaskMigrationTests
         Assert.Equal(expected, actual);
     }
 
-    private static bool Searches(string topology) =>
+    private static bool HasUnmatchedStore(string topology) =>
         TaskRun.Build(topology).Stores.Values.Any(store => store is StoreDefinition<UnmatchedStore<string>>);
 }

@@ -29,7 +29,7 @@ internal sealed class TaskRun : IOutput
             Memory = memory ?? new StateMemory(null, 0),
             MaxWaitingBytes = 1 << 20,
         };
-        _task = new StreamTask(_topology, Subtopology.Of(_topology).Single().Nodes, context, ErrorHandling.Fails);
+        _task = new StreamTask(_topology, Subtopology.SplitTopology(_topology).Single().Nodes, context, ErrorHandling.Fails);
         foreach (var (topic, records) in before?.Changelogs ?? [])
         {
             var store = _task.Stores.Single(pair => topic == $"test-{pair.Key}-changelog").Value;
@@ -84,7 +84,7 @@ internal sealed class TaskRun : IOutput
     public void Close() => _task.Close();
 
     /// <summary>Commits, and goes on in another task.</summary>
-    public TaskRun Moved() => new(_name, Commit());
+    public TaskRun Migrate() => new(_name, Commit());
 
     /// <summary>Gives each record to those of the topics that the topology reads, in turn.</summary>
     public void Send(IEnumerable<(string Key, string? Value, long TimestampMs)> records)
@@ -93,7 +93,7 @@ internal sealed class TaskRun : IOutput
         foreach (var (key, value, timestamp) in records)
         {
             var partition = new TopicPartition(topics[(int)(timestamp % topics.Count)], 0);
-            _task.Read(partition);
+            _task.AddPartition(partition);
             _task.Add(new ConsumedRecord<byte[], byte[]>(
                 partition.Topic,
                 0,

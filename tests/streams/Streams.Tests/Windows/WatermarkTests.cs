@@ -45,7 +45,7 @@ public sealed class WatermarkTests
         using var task = new TestTask(built, hasWatermarks: isHeld);
         foreach (var topic in built.InternalTopics.Keys)
         {
-            task.Task.Read(new TopicPartition($"test-{topic}", 0));
+            task.Task.AddPartition(new TopicPartition($"test-{topic}", 0));
         }
 
         task.Task.Open();

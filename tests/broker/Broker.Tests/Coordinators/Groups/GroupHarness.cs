@@ -44,10 +44,10 @@ internal sealed class GroupHarness
     {
         _settings = settings ?? new GroupSettings();
         _random = new Random(seed);
-        _replica = New();
-        Live = New();
+        _replica = CreateCoordinator();
+        Live = CreateCoordinator();
         Live.Loaded(Now, _effects);
-        Settle();
+        ApplyEffects();
     }
 
     public GroupCoordinator Live { get; private set; }
@@ -90,13 +90,13 @@ internal sealed class GroupHarness
             decoded = OffsetFetchForms.ToMany(fetch);
         }
 
-        Resolve(decoded);
+        ResolveTopics(decoded);
         var ticket = new Ticket(_tickets.Count, request, apiKey, version);
         _tickets.Add(ticket);
         var envelope = new CoordinatorRequest(decoded, version, clientId, clientHost, ticket);
         Live.Handle(envelope with { Producer = producer, ClientSoftwareName = ClientSoftwareName }, Now, _effects);
         Array.Fill(bytes, (byte)0xEE);
-        Settle();
+        ApplyEffects();
         return ticket;
     }
 
@@ -137,7 +137,7 @@ internal sealed class GroupHarness
     public void Fire(TimerName timer)
     {
         Live.TimerFired(timer, Now, _effects);
-        Settle();
+        ApplyEffects();
     }
 
     /// <summary>The share coordinators have done what they were asked for so far.</summary>
@@ -147,14 +147,14 @@ internal sealed class GroupHarness
         {
             _calls.Remove(call);
             Live.Returned(call, Now, _effects);
-            Settle();
+            ApplyEffects();
         }
     }
 
     public int DeleteTopics(params DeletedTopic[] topics)
     {
         var removed = Live.TopicsDeleted(topics, Now, _effects);
-        Settle();
+        ApplyEffects();
         return removed;
     }
 
@@ -164,7 +164,7 @@ internal sealed class GroupHarness
         Failovers++;
         Live.Unload(Now, _effects);
         Assert.Empty(_effects.Records);
-        Deliver();
+        DeliverResponses();
         _timers.Clear();
         _calls.Clear();
         _effects.Clear();
@@ -177,12 +177,12 @@ internal sealed class GroupHarness
         }
 
         Live.Loaded(Now, _effects);
-        Settle();
+        ApplyEffects();
     }
 
     public GroupCoordinator Replayed(GroupSettings? settings = null)
     {
-        var coordinator = New(settings);
+        var coordinator = CreateCoordinator(settings);
         _log.ReplayInto(coordinator);
         return coordinator;
     }
@@ -197,7 +197,7 @@ internal sealed class GroupHarness
         return buffer.ToArray();
     }
 
-    private GroupCoordinator New(GroupSettings? settings = null) => new(settings ?? _settings, NewGuid, () => Cluster);
+    private GroupCoordinator CreateCoordinator(GroupSettings? settings = null) => new(settings ?? _settings, NewGuid, () => Cluster);
 
     private Guid NewGuid()
     {
@@ -206,7 +206,7 @@ internal sealed class GroupHarness
         return new Guid(bytes);
     }
 
-    private void Resolve(IRequestMessage request)
+    private void ResolveTopics(IRequestMessage request)
     {
         string NameOf(string name, Guid id) => id == Guid.Empty ? name : TopicIds.Single(topic => topic.Value == id).Key;
         if (request is OffsetCommitRequest commit)
@@ -224,14 +224,14 @@ internal sealed class GroupHarness
         }
     }
 
-    private void Settle()
+    private void ApplyEffects()
     {
         LastRecords.Clear();
         LastRecords.AddRange(_effects.Records);
         _calls.AddRange(_effects.Calls);
         if (_effects.Appends)
         {
-            Record();
+            AppendAndReplayRecords();
         }
 
         foreach (var (timer, due) in _effects.Timers)
@@ -248,12 +248,12 @@ internal sealed class GroupHarness
             }
         }
 
-        Deliver();
+        DeliverResponses();
         _effects.Clear();
-        Compare();
+        AssertReplicaAgrees();
     }
 
-    private void Record()
+    private void AppendAndReplayRecords()
     {
         _log.ReplayInto(_replica, from: _log.Append(_effects, Now));
         _replayed = null;
@@ -271,7 +271,7 @@ internal sealed class GroupHarness
 
     private IReadOnlyList<GroupSnapshot> ReplayedGroups() => _replayed ??= _replica.Snapshot();
 
-    private void Deliver()
+    private void DeliverResponses()
     {
         foreach (var (replyTo, response) in _effects.Replies)
         {
@@ -286,7 +286,7 @@ internal sealed class GroupHarness
     }
 
     /// <summary>A settled group is what its records say; one that is between generations is recorded as it was before.</summary>
-    private void Compare()
+    private void AssertReplicaAgrees()
     {
         var live = Live.Snapshot();
         var replayed = ReplayedGroups();

@@ -43,7 +43,7 @@ internal sealed class GroupModel
         foreach (var gone in _generations.Keys.Except(snapshot.Keys).ToArray())
         {
             _generations.Remove(gone);
-            _lives[gone] = Life(gone) + 1;
+            _lives[gone] = GetIncarnation(gone) + 1;
             Assert.True(_offsets.Keys.All(key => key.Group != gone), $"CommittedOffsetsAreKept: {gone} was removed with offsets in it.");
         }
 
@@ -73,27 +73,27 @@ internal sealed class GroupModel
     {
         if (ticket is { Request: JoinGroupRequest join, Response: JoinGroupResponse { ErrorCode: ErrorCode.None } joined })
         {
-            Joined(join.GroupId, joined);
+            CheckJoinResponse(join.GroupId, joined);
         }
         else if (ticket is { Request: SyncGroupRequest sync, Response: SyncGroupResponse { ErrorCode: ErrorCode.None } synced })
         {
-            Synced(sync.GroupId, sync.GenerationId, sync.MemberId, Encoding.UTF8.GetString(synced.Assignment.Span));
+            CheckSyncResponse(sync.GroupId, sync.GenerationId, sync.MemberId, Encoding.UTF8.GetString(synced.Assignment.Span));
         }
     }
 
-    private void Joined(string group, JoinGroupResponse joined)
+    private void CheckJoinResponse(string group, JoinGroupResponse joined)
     {
-        var key = (group, Life(group), _harness.Failovers, joined.GenerationId);
+        var key = (group, GetIncarnation(group), _harness.Failovers, joined.GenerationId);
         var leader = IdentityOf(joined.Leader);
         Assert.True(_leaders.TryAdd(key, leader) || _leaders[key] == leader, $"OneLeaderForEachGeneration: {key}: {leader}");
         Assert.True(joined.Members.Count == 0 || joined.Leader == joined.MemberId, "OnlyTheLeaderSeesTheMembers");
     }
 
-    private void Synced(string group, int generation, string memberId, string share)
+    private void CheckSyncResponse(string group, int generation, string memberId, string share)
     {
         // Empty if the leader did not know of the member.
         Assert.True(share.Length == 0 || share == ShareOf(memberId, generation), $"NobodyHoldsAnothersShare: {memberId} {share}");
-        var key = (group, Life(group), generation, IdentityOf(memberId));
+        var key = (group, GetIncarnation(group), generation, IdentityOf(memberId));
         Assert.True(_shares.TryAdd(key, share) || _shares[key] == share, $"OneShareForEachMemberAndGeneration: {key}: {share}");
     }
 
@@ -114,5 +114,5 @@ internal sealed class GroupModel
         Assert.True(group.State != GroupState.Empty || memberIds.Length == 0, "AnEmptyGroupHasNoMembers");
     }
 
-    private int Life(string group) => _lives.GetValueOrDefault(group);
+    private int GetIncarnation(string group) => _lives.GetValueOrDefault(group);
 }

@@ -51,33 +51,33 @@ public sealed class HostileRequestTests
     {
         public (IRequestMessage Request, short Version) Next() => random.Next(12) switch
         {
-            < 3 => Versioned(9, CreateJoin),
-            3 => Versioned(5, CreateSync),
-            4 => Versioned(4, CreateHeartbeat),
-            5 => Versioned(5, CreateLeave),
-            6 or 7 => Versioned(9, CreateCommit, lowest: 2),
-            8 => Versioned(9, CreateFetch, lowest: 1),
+            < 3 => CreateInRandomVersion(9, CreateJoin),
+            3 => CreateInRandomVersion(5, CreateSync),
+            4 => CreateInRandomVersion(4, CreateHeartbeat),
+            5 => CreateInRandomVersion(5, CreateLeave),
+            6 or 7 => CreateInRandomVersion(9, CreateCommit, lowest: 2),
+            8 => CreateInRandomVersion(9, CreateFetch, lowest: 1),
             9 => (CreateOffsetDelete(), 0),
-            10 => Versioned(6, _ => new DescribeGroupsRequest { Groups = Many(Group) }),
+            10 => CreateInRandomVersion(6, _ => new DescribeGroupsRequest { Groups = Many(PickGroupId) }),
             _ => CreateDeleteOrList(),
         };
 
         private SyncGroupRequest CreateSync(short version) => new()
         {
-            GroupId = Group(),
-            GenerationId = Generation(),
-            MemberId = Member(),
+            GroupId = PickGroupId(),
+            GenerationId = PickGeneration(),
+            MemberId = PickMemberId(),
             GroupInstanceId = PickInstanceId(version, firstVersion: 3),
-            ProtocolType = Nullable(),
-            ProtocolName = Nullable(),
-            Assignments = Many(() => new SyncGroupRequest.SyncGroupRequestAssignment { MemberId = Member(), Assignment = Pick(Bytes) }),
+            ProtocolType = PickWordOrNull(),
+            ProtocolName = PickWordOrNull(),
+            Assignments = Many(() => new SyncGroupRequest.SyncGroupRequestAssignment { MemberId = PickMemberId(), Assignment = Pick(Bytes) }),
         };
 
         private HeartbeatRequest CreateHeartbeat(short version) => new()
         {
-            GroupId = Group(),
-            GenerationId = Generation(),
-            MemberId = Member(),
+            GroupId = PickGroupId(),
+            GenerationId = PickGeneration(),
+            MemberId = PickMemberId(),
             GroupInstanceId = PickInstanceId(version, firstVersion: 3),
         };
 
@@ -85,23 +85,23 @@ public sealed class HostileRequestTests
         {
             if (version < 3)
             {
-                return new() { GroupId = Group(), MemberId = Member(), Members = [] };
+                return new() { GroupId = PickGroupId(), MemberId = PickMemberId(), Members = [] };
             }
 
             return new()
             {
-                GroupId = Group(),
+                GroupId = PickGroupId(),
                 MemberId = "",
-                Members = Many(() => new LeaveGroupRequest.MemberIdentity { MemberId = Member(), GroupInstanceId = Nullable() }),
+                Members = Many(() => new LeaveGroupRequest.MemberIdentity { MemberId = PickMemberId(), GroupInstanceId = PickWordOrNull() }),
             };
         }
 
         private OffsetDeleteRequest CreateOffsetDelete() => new()
         {
-            GroupId = Group(),
+            GroupId = PickGroupId(),
             Topics = Many(() => new OffsetDeleteRequest.OffsetDeleteRequestTopic
             {
-                Name = Short(),
+                Name = PickWord(),
                 Partitions = Many(() => new OffsetDeleteRequest.OffsetDeleteRequestPartition { PartitionIndex = Pick(Numbers) }),
             }),
         };
@@ -110,25 +110,25 @@ public sealed class HostileRequestTests
         {
             if (random.Next(3) == 0)
             {
-                return Versioned(2, _ => new DeleteGroupsRequest { GroupsNames = Many(Group) });
+                return CreateInRandomVersion(2, _ => new DeleteGroupsRequest { GroupsNames = Many(PickGroupId) });
             }
 
-            return Versioned(5, CreateListGroups);
+            return CreateInRandomVersion(5, CreateListGroups);
         }
 
         private ListGroupsRequest CreateListGroups(short version)
         {
-            var states = version >= 4 ? Many(Short) : [];
-            var types = version >= 5 ? Many(Short) : [];
+            var states = version >= 4 ? Many(PickWord) : [];
+            var types = version >= 5 ? Many(PickWord) : [];
             return new() { StatesFilter = states, TypesFilter = types };
         }
 
         private JoinGroupRequest CreateJoin(short version) => new()
         {
-            GroupId = Group(),
+            GroupId = PickGroupId(),
             SessionTimeoutMs = Pick(Numbers),
             RebalanceTimeoutMs = Pick(Numbers),
-            MemberId = random.Next(2) == 0 ? "" : Member(),
+            MemberId = random.Next(2) == 0 ? "" : PickMemberId(),
             GroupInstanceId = PickInstanceId(version, firstVersion: 5),
             ProtocolType = PickProtocolType(),
             Protocols = Many(CreateProtocol),
@@ -136,26 +136,26 @@ public sealed class HostileRequestTests
 
         private JoinGroupRequest.JoinGroupRequestProtocol CreateProtocol() => new()
         {
-            Name = random.Next(2) == 0 ? "range" : Short(),
+            Name = random.Next(2) == 0 ? "range" : PickWord(),
             Metadata = Pick(Bytes),
         };
 
         private OffsetCommitRequest CreateCommit(short version) => new()
         {
-            GroupId = Group(),
-            GenerationIdOrMemberEpoch = Generation(),
-            MemberId = Member(),
+            GroupId = PickGroupId(),
+            GenerationIdOrMemberEpoch = PickGeneration(),
+            MemberId = PickMemberId(),
             GroupInstanceId = PickInstanceId(version, firstVersion: 7),
             RetentionTimeMs = version <= 4 ? Pick(LongNumbers) : -1,
             Topics = Many(() => new OffsetCommitRequest.OffsetCommitRequestTopic
             {
-                Name = Short(),
+                Name = PickWord(),
                 Partitions = Many(() => new OffsetCommitRequest.OffsetCommitRequestPartition
                 {
                     PartitionIndex = Pick(Numbers),
                     CommittedOffset = Pick(LongNumbers),
                     CommittedLeaderEpoch = Pick(Numbers),
-                    CommittedMetadata = Nullable(),
+                    CommittedMetadata = PickWordOrNull(),
                 }),
             }),
         };
@@ -169,10 +169,10 @@ public sealed class HostileRequestTests
 
             return new()
             {
-                GroupId = Group(),
+                GroupId = PickGroupId(),
                 Topics = version >= 2 && random.Next(2) == 0 ? null : Many(() => new OffsetFetchRequest.OffsetFetchRequestTopic
                 {
-                    Name = Short(),
+                    Name = PickWord(),
                     PartitionIndexes = Many(() => Pick(Numbers)),
                 }),
             };
@@ -180,19 +180,19 @@ public sealed class HostileRequestTests
 
         private OffsetFetchRequest.OffsetFetchRequestGroup CreateFetchGroup() => new()
         {
-            GroupId = Group(),
+            GroupId = PickGroupId(),
             Topics = random.Next(2) == 0 ? null : Many(() => new OffsetFetchRequest.OffsetFetchRequestTopics
             {
-                Name = Short(),
+                Name = PickWord(),
                 PartitionIndexes = Many(() => Pick(Numbers)),
             }),
         };
 
-        private string? PickInstanceId(short version, short firstVersion) => version >= firstVersion ? Nullable() : null;
+        private string? PickInstanceId(short version, short firstVersion) => version >= firstVersion ? PickWordOrNull() : null;
 
-        private string PickProtocolType() => random.Next(4) == 0 ? Short() : "consumer";
+        private string PickProtocolType() => random.Next(4) == 0 ? PickWord() : "consumer";
 
-        private (IRequestMessage Request, short Version) Versioned(short highest, Func<short, IRequestMessage> make, short lowest = 0)
+        private (IRequestMessage Request, short Version) CreateInRandomVersion(short highest, Func<short, IRequestMessage> make, short lowest = 0)
         {
             var version = (short)random.Next(lowest, highest + 1);
             return (make(version), version);
@@ -202,14 +202,14 @@ public sealed class HostileRequestTests
 
         private List<T> Many<T>(Func<T> make) => [.. Enumerable.Range(0, random.Next(4)).Select(_ => make())];
 
-        private string Group() => random.Next(8) == 0 ? Short() : $"group-{random.Next(3)}";
+        private string PickGroupId() => random.Next(8) == 0 ? PickWord() : $"group-{random.Next(3)}";
 
-        private string Member() => random.Next(4) == 0 ? Short() : memberIds[random.Next(memberIds.Count)];
+        private string PickMemberId() => random.Next(4) == 0 ? PickWord() : memberIds[random.Next(memberIds.Count)];
 
-        private int Generation() => random.Next(2) == 0 ? Pick(Numbers) : random.Next(10);
+        private int PickGeneration() => random.Next(2) == 0 ? Pick(Numbers) : random.Next(10);
 
-        private string? Nullable() => random.Next(2) == 0 ? null : Short();
+        private string? PickWordOrNull() => random.Next(2) == 0 ? null : PickWord();
 
-        private string Short() => Pick(Words);
+        private string PickWord() => Pick(Words);
     }
 }

@@ -8,7 +8,7 @@ public sealed class JoinGroupTests
 {
     private readonly GroupHarness _harness = new();
 
-    private Ticket Joined(Ticket join)
+    private Ticket AwaitResponse(Ticket join)
     {
         _harness.AdvanceUntilResponse(join);
         return join;
@@ -387,7 +387,7 @@ public sealed class JoinGroupTests
     public void A_rebalance_timeout_of_zero_harms_only_the_group_that_asks_for_it()
     {
         var client = new GroupMemberClient(_harness) { RebalanceTimeoutMs = 0 };
-        client.TakeGeneration(Joined(client.JoinWithNewId()));
+        client.TakeGeneration(AwaitResponse(client.JoinWithNewId()));
         _harness.Advance(TimeSpan.Zero);
         Assert.Equal(ErrorCode.UnknownMemberId, client.Heartbeat());
         Assert.Equal(GroupState.Empty, _harness.Group("group").State);

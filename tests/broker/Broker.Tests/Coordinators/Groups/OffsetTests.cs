@@ -221,7 +221,7 @@ public sealed class OffsetTests
         Assert.Equal(-1, Commits.FetchTopic(_harness, "simple", "orders", 1).CommittedLeaderEpoch);
     }
 
-    private OffsetDeleteResponse Delete(string group, params (string Topic, int Partition)[] partitions) => _harness.Send(
+    private OffsetDeleteResponse DeleteOffsets(string group, params (string Topic, int Partition)[] partitions) => _harness.Send(
         new OffsetDeleteRequest
         {
             GroupId = group,
@@ -238,7 +238,7 @@ public sealed class OffsetTests
         var client = Scenes.Stable(_harness, 1)[0];
         client.Commit("orders", 0, 5);
         client.Commit("payments", 0, 6);
-        var response = Delete("group", ("orders", 0), ("payments", 0), ("payments", 1));
+        var response = DeleteOffsets("group", ("orders", 0), ("payments", 0), ("payments", 1));
         Assert.Equal(ErrorCode.None, response.ErrorCode);
         Assert.Equal(
             [ErrorCode.GroupSubscribedToTopic, ErrorCode.None, ErrorCode.None],
@@ -246,7 +246,7 @@ public sealed class OffsetTests
         Assert.Equal(5, Commits.Fetch(_harness, "group", "orders", 0));
         Assert.Equal(-1, Commits.Fetch(_harness, "group", "payments", 0));
         client.Leave();
-        Assert.Equal(ErrorCode.None, Delete("group", ("orders", 0)).Topics.Single().Partitions.Single().ErrorCode);
+        Assert.Equal(ErrorCode.None, DeleteOffsets("group", ("orders", 0)).Topics.Single().Partitions.Single().ErrorCode);
         Assert.Equal(-1, Commits.Fetch(_harness, "group", "orders", 0));
     }
 
@@ -254,15 +254,15 @@ public sealed class OffsetTests
     public void A_consumer_group_whose_subscriptions_cannot_be_read_may_be_subscribed_to_anything()
     {
         Scenes.Stable(_harness, 1, _ => new GroupMemberClient(_harness) { Metadata = [0, 3, 0x7F, 0xFF, 0xFF, 0xFF] });
-        Assert.Equal(ErrorCode.GroupSubscribedToTopic, Delete("group", ("payments", 0)).Topics.Single().Partitions.Single().ErrorCode);
+        Assert.Equal(ErrorCode.GroupSubscribedToTopic, DeleteOffsets("group", ("payments", 0)).Topics.Single().Partitions.Single().ErrorCode);
     }
 
     [Fact]
     public void Deleting_offsets_has_errors_of_the_group()
     {
-        Assert.Equal(ErrorCode.InvalidGroupId, Delete("").ErrorCode);
-        Assert.Equal(ErrorCode.GroupIdNotFound, Delete("unknown").ErrorCode);
+        Assert.Equal(ErrorCode.InvalidGroupId, DeleteOffsets("").ErrorCode);
+        Assert.Equal(ErrorCode.GroupIdNotFound, DeleteOffsets("unknown").ErrorCode);
         Scenes.Stable(_harness, 1, _ => new GroupMemberClient(_harness) { ProtocolType = "connect" });
-        Assert.Equal(ErrorCode.NonEmptyGroup, Delete("group", ("orders", 0)).ErrorCode);
+        Assert.Equal(ErrorCode.NonEmptyGroup, DeleteOffsets("group", ("orders", 0)).ErrorCode);
     }
 }

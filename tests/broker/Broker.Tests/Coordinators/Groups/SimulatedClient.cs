@@ -7,9 +7,9 @@ namespace Milena.Broker.Tests.Coordinators.Groups;
 internal sealed class SimulatedClient(GroupHarness harness, Random random, GroupModel model, string group, string? instanceId)
 {
     /// <summary>Lower draws make the client leave or change its subscription.</summary>
-    private const int FirstCalmWhim = 2;
+    private const int FirstRoutineDraw = 2;
 
-    private GroupMemberClient _member = New(harness, random, group, instanceId);
+    private GroupMemberClient _member = CreateMember(harness, random, group, instanceId);
     private Ticket? _pending;
     private List<string>? _toAssign;
     private bool _isStable;
@@ -33,7 +33,7 @@ internal sealed class SimulatedClient(GroupHarness harness, Random random, Group
     }
 
     /// <summary>Does one thing that a client does which neither crashes nor leaves nor changes its mind.</summary>
-    public void Behave() => Behave(lowestDraw: FirstCalmWhim);
+    public void Behave() => Behave(lowestDraw: FirstRoutineDraw);
 
     private void Behave(int lowestDraw)
     {
@@ -44,20 +44,20 @@ internal sealed class SimulatedClient(GroupHarness harness, Random random, Group
         }
         else if (_pending is null)
         {
-            Work(lowestDraw);
+            SendNextRequest(lowestDraw);
         }
     }
 
     /// <summary>Its process is gone, without a word; a new one starts with nothing but the configuration.</summary>
     public void Crash()
     {
-        _member = New(harness, random, group, instanceId);
+        _member = CreateMember(harness, random, group, instanceId);
         _pending = null;
         _toAssign = null;
         _isStable = false;
     }
 
-    private static GroupMemberClient New(GroupHarness harness, Random random, string group, string? instanceId) => new(harness, group, instanceId)
+    private static GroupMemberClient CreateMember(GroupHarness harness, Random random, string group, string? instanceId) => new(harness, group, instanceId)
     {
         SessionTimeoutMs = random.Next(6_000, 20_000),
         RebalanceTimeoutMs = random.Next(1_000, 30_000),
@@ -67,7 +67,7 @@ internal sealed class SimulatedClient(GroupHarness harness, Random random, Group
 
     private static string[] PickTopics(Random random) => random.Next(4) == 0 ? ["orders", "payments"] : ["orders"];
 
-    private void Work(int lowestDraw)
+    private void SendNextRequest(int lowestDraw)
     {
         if (_member.Generation < 0)
         {
@@ -99,10 +99,10 @@ internal sealed class SimulatedClient(GroupHarness harness, Random random, Group
                     model.Committed(group, partition, offset);
                 }
 
-                React(error);
+                HandleError(error);
                 break;
             default:
-                React(_member.Heartbeat());
+                HandleError(_member.Heartbeat());
                 break;
         }
     }
@@ -123,17 +123,17 @@ internal sealed class SimulatedClient(GroupHarness harness, Random random, Group
             }
             else
             {
-                React(joined.ErrorCode);
+                HandleError(joined.ErrorCode);
             }
         }
         else if (responded.Response is SyncGroupResponse synced)
         {
             _isStable = synced.ErrorCode == ErrorCode.None;
-            React(synced.ErrorCode);
+            HandleError(synced.ErrorCode);
         }
     }
 
-    private void React(ErrorCode error)
+    private void HandleError(ErrorCode error)
     {
         switch (error)
         {

@@ -9,20 +9,20 @@ public sealed class StaticMemberTests
 {
     private readonly GroupHarness _harness = new();
 
-    private GroupMemberClient[] Stable() =>
+    private GroupMemberClient[] CreateStableGroup() =>
         Scenes.Stable(_harness, 2, index => new GroupMemberClient(_harness, instanceId: $"instance-{index}") { SessionTimeoutMs = 30_000 });
 
     [Fact]
     public void A_static_member_needs_no_second_request_and_its_id_begins_with_its_instance()
     {
-        var client = Stable()[0];
+        var client = CreateStableGroup()[0];
         Assert.StartsWith("instance-0-", client.MemberId);
     }
 
     [Fact]
     public void A_follower_that_restarts_takes_its_share_again_and_nobody_notices()
     {
-        var clients = Stable();
+        var clients = CreateStableGroup();
         var restarted = new GroupMemberClient(_harness, instanceId: "instance-1");
         var formerId = clients[1].MemberId;
         var joined = restarted.TakeGeneration(restarted.Join());
@@ -38,7 +38,7 @@ public sealed class StaticMemberTests
     [InlineData(8)]
     public void A_leader_that_restarts_is_kept_from_assigning(short version)
     {
-        var clients = Stable();
+        var clients = CreateStableGroup();
         var formerId = clients[0].MemberId;
         var restarted = new GroupMemberClient(_harness, instanceId: "instance-0") { Version = version };
         var joined = restarted.TakeGeneration(restarted.Join());
@@ -68,7 +68,7 @@ public sealed class StaticMemberTests
     [Fact]
     public void A_restart_while_the_assignment_is_awaited_begins_the_joining_again()
     {
-        var clients = Stable();
+        var clients = CreateStableGroup();
         var joins = clients.Select(client => client.Join()).ToArray();
         clients[0].TakeGeneration(joins[0]);
         clients[1].TakeGeneration(joins[1]);
@@ -96,7 +96,7 @@ public sealed class StaticMemberTests
     [Fact]
     public void The_fenced_one_is_notified_by_every_request()
     {
-        var former = Stable()[1];
+        var former = CreateStableGroup()[1];
         new GroupMemberClient(_harness, instanceId: "instance-1").Join();
         Assert.Equal(ErrorCode.FencedInstanceId, former.Join().Respond<JoinGroupResponse>().ErrorCode);
         Assert.Equal(ErrorCode.FencedInstanceId, former.Sync().Respond<SyncGroupResponse>().ErrorCode);
@@ -108,7 +108,7 @@ public sealed class StaticMemberTests
     [Fact]
     public void An_instance_that_is_not_there_is_unknown()
     {
-        var clients = Stable();
+        var clients = CreateStableGroup();
         var stranger = new GroupMemberClient(_harness, instanceId: "instance-9") { MemberId = clients[0].MemberId, Generation = 1 };
         Assert.Equal(ErrorCode.UnknownMemberId, stranger.Heartbeat());
         Assert.Equal(ErrorCode.UnknownMemberId, stranger.Join().Respond<JoinGroupResponse>().ErrorCode);
@@ -117,7 +117,7 @@ public sealed class StaticMemberTests
     [Fact]
     public void An_administrator_removes_a_static_member_by_its_instance()
     {
-        var clients = Stable();
+        var clients = CreateStableGroup();
         var stranger = new GroupMemberClient(_harness, instanceId: "instance-1");
         Assert.Equal(ErrorCode.None, stranger.Leave());
         Assert.Equal(ErrorCode.RebalanceInProgress, clients[0].Heartbeat());
@@ -176,7 +176,7 @@ public sealed class StaticMemberTests
     [Fact]
     public void A_restart_after_a_failover_is_recorded()
     {
-        Stable();
+        CreateStableGroup();
         var restarted = new GroupMemberClient(_harness, instanceId: "instance-1");
         restarted.TakeGeneration(restarted.Join());
         _harness.FailOver();

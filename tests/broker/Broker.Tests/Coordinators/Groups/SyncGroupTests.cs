@@ -8,7 +8,7 @@ public sealed class SyncGroupTests
 {
     private readonly GroupHarness _harness = new();
 
-    private GroupMemberClient[] Completing(int members)
+    private GroupMemberClient[] JoinWithoutSync(int members)
     {
         var clients = Enumerable.Range(0, members).Select(_ => new GroupMemberClient(_harness)).ToArray();
         var joins = clients.Select(client => client.JoinWithNewId()).ToArray();
@@ -44,7 +44,7 @@ public sealed class SyncGroupTests
     [Fact]
     public void Followers_wait_for_the_leader_and_everybody_gets_its_share()
     {
-        var clients = Completing(3);
+        var clients = JoinWithoutSync(3);
         var second = clients[1].Sync();
         Assert.False(second.HasResponse);
         var first = clients[0].Sync(clients.Select((client, index) => (client.MemberId, $"share {index}")).ToArray());
@@ -59,7 +59,7 @@ public sealed class SyncGroupTests
     [Fact]
     public void A_member_that_the_leader_forgot_gets_an_empty_share_and_strangers_are_ignored()
     {
-        var clients = Completing(2);
+        var clients = JoinWithoutSync(2);
         var second = clients[1].Sync();
         clients[0].Sync((clients[0].MemberId, "all"), ("stranger", "none"));
         Assert.Equal("", GroupMemberClient.AssignmentOf(second));
@@ -72,7 +72,7 @@ public sealed class SyncGroupTests
     [InlineData(5)]
     public void Every_version_is_served(short version)
     {
-        var client = Completing(1)[0];
+        var client = JoinWithoutSync(1)[0];
         var response = Sync(client, version);
         Assert.Equal(ErrorCode.None, response.ErrorCode);
         Assert.Equal(version >= 5 ? "range" : null, response.ProtocolName);
@@ -86,7 +86,7 @@ public sealed class SyncGroupTests
     public void An_unknown_group_or_member_is_refused()
     {
         Assert.Equal(ErrorCode.UnknownMemberId, Sync(new GroupMemberClient(_harness) { MemberId = "x" }, 5).ErrorCode);
-        var client = Completing(1)[0];
+        var client = JoinWithoutSync(1)[0];
         Assert.Equal(ErrorCode.UnknownMemberId, Sync(client, 5, request => request.MemberId = "stranger").ErrorCode);
     }
 
@@ -96,14 +96,14 @@ public sealed class SyncGroupTests
     [InlineData(-1)]
     public void Another_generation_is_refused(int generation)
     {
-        var client = Completing(1)[0];
+        var client = JoinWithoutSync(1)[0];
         Assert.Equal(ErrorCode.IllegalGeneration, Sync(client, 5, request => request.GenerationId = generation).ErrorCode);
     }
 
     [Fact]
     public void Another_protocol_is_refused_and_version_5_must_name_it()
     {
-        var client = Completing(1)[0];
+        var client = JoinWithoutSync(1)[0];
         Assert.Equal(ErrorCode.InconsistentGroupProtocol, Sync(client, 5, request => request.ProtocolName = "sticky").ErrorCode);
         Assert.Equal(ErrorCode.InconsistentGroupProtocol, Sync(client, 5, request => request.ProtocolType = "connect").ErrorCode);
         Assert.Equal(ErrorCode.InconsistentGroupProtocol, Sync(client, 5, request => request.ProtocolName = null).ErrorCode);
@@ -120,7 +120,7 @@ public sealed class SyncGroupTests
     [Fact]
     public void A_new_member_sends_those_who_wait_for_their_share_back_to_the_joining()
     {
-        var clients = Completing(2);
+        var clients = JoinWithoutSync(2);
         var waiting = clients[1].Sync();
         new GroupMemberClient(_harness).JoinWithNewId();
         Assert.Equal(ErrorCode.RebalanceInProgress, waiting.Respond<SyncGroupResponse>().ErrorCode);
@@ -148,7 +148,7 @@ public sealed class SyncGroupTests
     [Fact]
     public void A_leader_that_never_syncs_is_replaced()
     {
-        var clients = Completing(2);
+        var clients = JoinWithoutSync(2);
         clients[0].SessionTimeoutMs = 600_000;
         var waiting = clients[1].Sync();
         for (var second = 0; second < 60; second += 5)
@@ -165,7 +165,7 @@ public sealed class SyncGroupTests
     [Fact]
     public void A_sync_sent_twice_gets_two_responses()
     {
-        var clients = Completing(2);
+        var clients = JoinWithoutSync(2);
         var first = clients[1].Sync();
         var second = clients[1].Sync();
         Assert.Equal(ErrorCode.RebalanceInProgress, first.Respond<SyncGroupResponse>().ErrorCode);

@@ -68,11 +68,11 @@ public sealed class ShareCoordinatorTests
 
         _coordinator.TimerFired(new TimerName("share-prune", ""), _now, _effects);
         var call = Assert.IsType<PruneShareLog>(Assert.Single(_effects.Calls));
-        Settle();
+        ApplyEffects();
         call.LogEnd = _log.Records.Count;
         _coordinator.Returned(call, _now, _effects);
         Assert.Equal(call.LogEnd, Assert.IsType<PruneShareLog>(Assert.Single(_effects.Calls)).Before);
-        Settle();
+        ApplyEffects();
         var rest = new ShareCoordinator(_settings);
         _log.ReplayInto(rest, call.LogEnd);
         Assert.Equal(_coordinator.Snapshot(), rest.Snapshot());
@@ -191,7 +191,7 @@ public sealed class ShareCoordinatorTests
     {
         _coordinator.Handle(new CoordinatorRequest(request, 1, "", "", new object()), _now, _effects);
         var response = Assert.Single(_effects.Replies).Response;
-        Settle();
+        ApplyEffects();
         var successor = new ShareCoordinator(_settings);
         _log.ReplayInto(successor);
         Assert.Equal(0, successor.MalformedRecords);
@@ -200,7 +200,7 @@ public sealed class ShareCoordinatorTests
         return (TResponse)response;
     }
 
-    private void Settle()
+    private void ApplyEffects()
     {
         if (_effects.Appends)
         {

@@ -23,9 +23,9 @@ public sealed class ProducerFencingTests
     [InlineData(LastEpoch)]
     public void After_a_transaction_that_they_left_open(short epoch)
     {
-        Reach(epoch);
+        AdvanceToEpoch(epoch);
         Assert.True(_producer.Write("orders", 0));
-        _producer.GoOn();
+        _producer.BumpEpoch();
         Assert.True(_producer.Write("orders", 0));
         Assert.Equal(ErrorCode.None, _producer.End(commit: true));
         Assert.Equal([false, true], _coordinator.Partitions.Records.Select(record => record.IsCommitted));
@@ -36,7 +36,7 @@ public sealed class ProducerFencingTests
     [InlineData(LastEpoch)]
     public void With_a_transaction_that_ends_before_the_last_one_has_ended_everywhere(short epoch)
     {
-        Reach(epoch);
+        AdvanceToEpoch(epoch);
         Assert.True(_producer.Write("orders", 0));
         _coordinator.DeliversAtOnce = false;
         Assert.Equal(ErrorCode.None, _producer.End(commit: true));
@@ -62,7 +62,7 @@ public sealed class ProducerFencingTests
             Assert.True(!leavesOpen || producer.Write("orders", 0));
             var last = _coordinator.Writes + write;
             _coordinator.NextCrash = () => _coordinator.Writes == last ? Crash.Pending : Crash.None;
-            producer.GoOn();
+            producer.BumpEpoch();
             Assert.False(producer.IsFenced);
             Assert.True(producer.Write("orders", 0));
             Assert.Equal(ErrorCode.None, producer.End(commit: true));
@@ -84,11 +84,11 @@ public sealed class ProducerFencingTests
     {
         var producer = bumps ? _producer : new SimulatedProducer(_coordinator, "payer of the first version", bumps);
         Initiate(producer, bumps, epoch);
-        producer.GoOn();
+        producer.BumpEpoch();
         Assert.True(producer.Write("orders", 0));
         new SimulatedProducer(_coordinator, bumps ? "payer" : "payer of the first version", bumps).Initiate();
         _coordinator.FailOver();
-        producer.GoOn();
+        producer.BumpEpoch();
         Assert.True(producer.IsFenced);
     }
 
@@ -96,7 +96,7 @@ public sealed class ProducerFencingTests
     {
         if (bumps)
         {
-            Reach(epoch);
+            AdvanceToEpoch(epoch);
         }
         else
         {
@@ -104,7 +104,7 @@ public sealed class ProducerFencingTests
         }
     }
 
-    private void Reach(short epoch)
+    private void AdvanceToEpoch(short epoch)
     {
         while (_producer.Identity.Epoch < epoch)
         {

@@ -22,7 +22,7 @@ internal sealed class SimulatedProducer(TransactionHarness coordinator, string t
     public void Initiate()
     {
         var request = new InitProducerIdRequest { TransactionalId = transactionalId, TransactionTimeoutMs = TimeoutMs };
-        var result = Repeat(() => coordinator.Ask<InitProducerIdResponse>(request, 4), response => response.ErrorCode);
+        var result = RetryUntilResponse(() => coordinator.Ask<InitProducerIdResponse>(request, 4), response => response.ErrorCode);
         Assert.Equal(ErrorCode.None, result.ErrorCode);
         _producerId = result.ProducerId;
         _epoch = result.ProducerEpoch;
@@ -30,7 +30,7 @@ internal sealed class SimulatedProducer(TransactionHarness coordinator, string t
     }
 
     /// <summary>Gives up its transaction without a word, and goes on with a new epoch (KIP-360).</summary>
-    public void GoOn()
+    public void BumpEpoch()
     {
         if (IsFenced)
         {
@@ -44,7 +44,7 @@ internal sealed class SimulatedProducer(TransactionHarness coordinator, string t
             ProducerId = _producerId,
             ProducerEpoch = _epoch
         };
-        var result = Repeat(() => coordinator.Ask<InitProducerIdResponse>(request, 4), response => response.ErrorCode);
+        var result = RetryUntilResponse(() => coordinator.Ask<InitProducerIdResponse>(request, 4), response => response.ErrorCode);
         IsFenced = result.ErrorCode == ErrorCode.ProducerFenced;
         if (!IsFenced)
         {
@@ -78,7 +78,7 @@ internal sealed class SimulatedProducer(TransactionHarness coordinator, string t
                 }
             ],
         };
-        var result = Repeat(
+        var result = RetryUntilResponse(
             () => coordinator.Ask<AddPartitionsToTxnResponse>(request, (short)(bumps ? 5 : 3)),
             response => response.ResultsByTransaction[0].TopicResults[0].ResultsByPartition[0].PartitionErrorCode);
         var error = result.ResultsByTransaction[0].TopicResults[0].ResultsByPartition[0].PartitionErrorCode;
@@ -96,7 +96,7 @@ internal sealed class SimulatedProducer(TransactionHarness coordinator, string t
         }
 
         var request = new EndTxnRequest { TransactionalId = transactionalId, ProducerId = _producerId, ProducerEpoch = _epoch, Committed = commit };
-        var result = Repeat(() => coordinator.Ask<EndTxnResponse>(request, (short)(bumps ? 5 : 4)), response => response.ErrorCode);
+        var result = RetryUntilResponse(() => coordinator.Ask<EndTxnResponse>(request, (short)(bumps ? 5 : 4)), response => response.ErrorCode);
         IsFenced = result.ErrorCode is ErrorCode.ProducerFenced or ErrorCode.InvalidProducerIdMapping;
         if (result.ErrorCode == ErrorCode.None)
         {
@@ -113,7 +113,7 @@ internal sealed class SimulatedProducer(TransactionHarness coordinator, string t
         return result.ErrorCode;
     }
 
-    private TResponse Repeat<TResponse>(Func<TResponse?> ask, Func<TResponse, ErrorCode> errorOf)
+    private TResponse RetryUntilResponse<TResponse>(Func<TResponse?> ask, Func<TResponse, ErrorCode> errorOf)
         where TResponse : class, IResponseMessage
     {
         while (true)

@@ -102,7 +102,7 @@ public sealed class TransactionCoordinatorCrashTests
                     coordinator.FailOver();
                     break;
                 case < 9:
-                    producers[random.Next(producers.Count)].GoOn();
+                    producers[random.Next(producers.Count)].BumpEpoch();
                     break;
                 case < 25:
                     coordinator.DeliverMarkers();

@@ -32,7 +32,7 @@ internal sealed class TransactionHarness
     private long _nextProducerId = 1000;
 
     /// <summary>The only request that is on its way.</summary>
-    private ReplySlot _asked = new();
+    private ReplySlot _pendingReply = new();
 
     public TransactionHarness(TransactionSettings? settings = null)
     {
@@ -40,7 +40,7 @@ internal sealed class TransactionHarness
         _replica = new TransactionCoordinator(_settings);
         Live = new TransactionCoordinator(_settings);
         Live.Loaded(Now, _effects);
-        Settle();
+        ApplyEffects();
     }
 
     public TransactionCoordinator Live { get; private set; }
@@ -63,9 +63,9 @@ internal sealed class TransactionHarness
     public TResponse? Ask<TResponse>(IRequestMessage request, short version)
         where TResponse : class, IResponseMessage
     {
-        var response = _asked = new ReplySlot();
+        var response = _pendingReply = new ReplySlot();
         Live.Handle(new CoordinatorRequest(request, version, "", "", response) { SpareProducerId = _nextProducerId++ }, Now, _effects);
-        Settle();
+        ApplyEffects();
         while (!response.IsGiven && !response.IsLost)
         {
             if (_calls.Count > 0)
@@ -91,7 +91,7 @@ internal sealed class TransactionHarness
             _calls.RemoveAt(0);
             Partitions.Write(call);
             Live.Returned(call, Now, _effects);
-            Settle();
+            ApplyEffects();
         }
     }
 
@@ -109,7 +109,7 @@ internal sealed class TransactionHarness
             Now = due > Now ? due : Now;
             _timers.Remove(name);
             Live.TimerFired(name, Now, _effects);
-            Settle();
+            ApplyEffects();
         }
 
         Now = until;
@@ -119,7 +119,7 @@ internal sealed class TransactionHarness
     public void FailOver()
     {
         Crashes++;
-        _asked.IsLost = true;
+        _pendingReply.IsLost = true;
         _timers.Clear();
         _calls.Clear();
         _effects.Clear();
@@ -127,7 +127,7 @@ internal sealed class TransactionHarness
         _log.ReplayInto(Live);
         Assert.Equal(_replica.Snapshot(), Live.Snapshot());
         Live.Loaded(Now, _effects);
-        Settle();
+        ApplyEffects();
     }
 
     private sealed class ReplySlot
@@ -139,7 +139,7 @@ internal sealed class TransactionHarness
         public bool IsLost { get; set; }
     }
 
-    private void Settle()
+    private void ApplyEffects()
     {
         if (_effects.Appends)
         {

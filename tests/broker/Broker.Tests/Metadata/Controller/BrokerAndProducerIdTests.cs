@@ -83,12 +83,12 @@ public sealed class BrokerAndProducerIdTests
             Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1, 2), Images.Partition(Images.Orders, 1, 2, 1),
             Images.Partition(Images.Orders, 2, 1));
         image = image.Apply([.. Register(image, Request()).Records]);
-        Assert.Equal([(2, 1, "2"), (2, 0, "2"), (-1, 1, "1")], Leaders(image));
-        Assert.Equal((false, true), Beat(ref image, new() { BrokerId = 1, CurrentMetadataOffset = 41 }));
+        Assert.Equal([(2, 1, "2"), (2, 0, "2"), (-1, 1, "1")], DescribeLeaders(image));
+        Assert.Equal((false, true), SendHeartbeat(ref image, new() { BrokerId = 1, CurrentMetadataOffset = 41 }));
         Assert.True(image.Brokers[1].Fenced);
-        Assert.Equal((true, false), Beat(ref image, new() { BrokerId = 1, CurrentMetadataOffset = 42 }));
+        Assert.Equal((true, false), SendHeartbeat(ref image, new() { BrokerId = 1, CurrentMetadataOffset = 42 }));
         Assert.False(image.Brokers[1].Fenced);
-        Assert.Equal([(2, 1, "2"), (2, 0, "2"), (1, 2, "1")], Leaders(image));
+        Assert.Equal([(2, 1, "2"), (2, 0, "2"), (1, 2, "1")], DescribeLeaders(image));
     }
 
     [Theory]
@@ -107,8 +107,8 @@ public sealed class BrokerAndProducerIdTests
     public void A_broker_that_is_away_leaves_every_isr_that_has_another_member()
     {
         var image = ThreeBrokers();
-        Assert.Equal((true, true), Beat(ref image, new() { BrokerId = 1, WantFence = true }));
-        Assert.Equal([(2, 1, "2,3"), (2, 0, "2,3"), (-1, 1, "1")], Leaders(image));
+        Assert.Equal((true, true), SendHeartbeat(ref image, new() { BrokerId = 1, WantFence = true }));
+        Assert.Equal([(2, 1, "2,3"), (2, 0, "2,3"), (-1, 1, "1")], DescribeLeaders(image));
         Assert.Empty(BrokerHeartbeatDecision.Decide(image, new() { BrokerId = 1, BrokerEpoch = 0, WantFence = true }, Decisions.Context()).Records);
     }
 
@@ -118,13 +118,13 @@ public sealed class BrokerAndProducerIdTests
     public void The_last_of_an_isr_stays_in_it_and_nobody_else_leads_unless_the_topic_asks_for_that(string yes)
     {
         var image = ThreeBrokers();
-        Beat(ref image, new() { BrokerId = 2, WantFence = true });
-        Beat(ref image, new() { BrokerId = 3, WantFence = true });
-        Beat(ref image, new() { BrokerId = 1, WantFence = true });
-        Assert.Equal([(-1, 1, "1"), (-1, 3, "1"), (-1, 1, "1")], Leaders(image));
+        SendHeartbeat(ref image, new() { BrokerId = 2, WantFence = true });
+        SendHeartbeat(ref image, new() { BrokerId = 3, WantFence = true });
+        SendHeartbeat(ref image, new() { BrokerId = 1, WantFence = true });
+        Assert.Equal([(-1, 1, "1"), (-1, 3, "1"), (-1, 1, "1")], DescribeLeaders(image));
         image = image.Apply(Images.Config(ConfigResource.Topic("orders"), "unclean.leader.election.enable", yes));
-        Beat(ref image, new() { BrokerId = 3 });
-        Assert.Equal([(3, 2, "3"), (3, 4, "3"), (-1, 1, "1")], Leaders(image));
+        SendHeartbeat(ref image, new() { BrokerId = 3 });
+        Assert.Equal([(3, 2, "3"), (3, 4, "3"), (-1, 1, "1")], DescribeLeaders(image));
         Assert.Equal([1, 1, 0], image.FindTopic("orders")!.Partitions.Select(partition => (int)partition.LeaderRecoveryState));
     }
 
@@ -135,9 +135,9 @@ public sealed class BrokerAndProducerIdTests
         var decision = BrokerHeartbeatDecision.Decide(image, new() { BrokerId = 2, BrokerEpoch = 0, WantShutDown = true }, Decisions.Context());
         Assert.True(((BrokerHeartbeatResponse)decision.Response).ShouldShutDown);
         image = image.Apply([.. decision.Records]);
-        Assert.Equal([(1, 0, "1,3"), (3, 1, "3,1"), (1, 0, "1")], Leaders(image));
-        Beat(ref image, new() { BrokerId = 1, WantFence = true });
-        Assert.Equal([(3, 1, "3"), (3, 1, "3"), (-1, 1, "1")], Leaders(image));
+        Assert.Equal([(1, 0, "1,3"), (3, 1, "3,1"), (1, 0, "1")], DescribeLeaders(image));
+        SendHeartbeat(ref image, new() { BrokerId = 1, WantFence = true });
+        Assert.Equal([(3, 1, "3"), (3, 1, "3"), (-1, 1, "1")], DescribeLeaders(image));
     }
 
     [Theory]
@@ -158,7 +158,7 @@ public sealed class BrokerAndProducerIdTests
         var decision = UnregisterBrokerDecision.Decide(image, new() { BrokerId = 1 }, Decisions.Context());
         image = image.Apply([.. decision.Records]);
         Assert.Equal([2, 3], image.Brokers.Keys);
-        Assert.Equal([(2, 1, "2,3"), (2, 0, "2,3"), (-1, 1, "1")], Leaders(image));
+        Assert.Equal([(2, 1, "2,3"), (2, 0, "2,3"), (-1, 1, "1")], DescribeLeaders(image));
         var unknown = (UnregisterBrokerResponse)UnregisterBrokerDecision.Decide(image, new() { BrokerId = 1 }, Decisions.Context()).Response;
         Assert.Equal(ErrorCode.BrokerIdNotRegistered, unknown.ErrorCode);
     }
@@ -216,7 +216,7 @@ public sealed class BrokerAndProducerIdTests
         Images.Topic("orders", Images.Orders),
         Images.Partition(Images.Orders, 0, 1, 2, 3), Images.Partition(Images.Orders, 1, 2, 3, 1), Images.Partition(Images.Orders, 2, 1));
 
-    private static (bool IsCaughtUp, bool IsFenced) Beat(ref MetadataImage image, BrokerHeartbeatRequest request)
+    private static (bool IsCaughtUp, bool IsFenced) SendHeartbeat(ref MetadataImage image, BrokerHeartbeatRequest request)
     {
         request.BrokerEpoch = image.Brokers[request.BrokerId].Epoch;
         var decision = BrokerHeartbeatDecision.Decide(image, request, Decisions.Context());
@@ -226,7 +226,7 @@ public sealed class BrokerAndProducerIdTests
         return (response.IsCaughtUp, response.IsFenced);
     }
 
-    private static IEnumerable<(int Leader, int Epoch, string Isr)> Leaders(MetadataImage image) =>
+    private static IEnumerable<(int Leader, int Epoch, string Isr)> DescribeLeaders(MetadataImage image) =>
         image.FindTopic("orders")!.Partitions.Select(partition => (partition.Leader, partition.LeaderEpoch, string.Join(',', partition.Isr)));
 
     private static BrokerRegistrationResponse Response(Decision decision) => (BrokerRegistrationResponse)decision.Response;

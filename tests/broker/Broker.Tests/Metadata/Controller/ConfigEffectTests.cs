@@ -24,7 +24,7 @@ public sealed class ConfigEffectTests
         partition.Leader = PartitionRegistration.NoLeader;
         partition.Isr = [1];
         var image = Images.Of(Images.Broker(1, fenced: true), Images.Broker(2), Images.Topic("orders", Images.Orders), partition);
-        var after = Set(image, isOfTopic ? Orders : ConfigResource.AllBrokers, Unclean, value).Image;
+        var after = SetConfig(image, isOfTopic ? Orders : ConfigResource.AllBrokers, Unclean, value).Image;
         Assert.Equal(leader, after.FindTopic("orders")!.Partitions[0].Leader);
     }
 
@@ -35,7 +35,7 @@ public sealed class ConfigEffectTests
     public void A_value_is_stored_in_the_spelling_that_its_readers_expect(string name, string given, string stored)
     {
         var group = new ConfigResource(ConfigResourceType.Group, "readers");
-        Assert.Equal(stored, Set(MetadataImage.Empty, group, name, given).Image.ConfigOf(group)[name]);
+        Assert.Equal(stored, SetConfig(MetadataImage.Empty, group, name, given).Image.ConfigOf(group)[name]);
     }
 
     [Fact]
@@ -44,9 +44,9 @@ public sealed class ConfigEffectTests
         var upgraded = Images.Broker(1);
         upgraded.Features = [new() { Name = AlterConfigsDecision.ListenerLimitsFeature, MaxSupportedVersion = 1 }];
         var mixed = Images.Of(upgraded, Images.Broker(2));
-        Assert.Equal(ErrorCode.InvalidConfig, Set(mixed, ConfigResource.AllBrokers, ListenerLimit, "5").Error);
-        Assert.Equal(ErrorCode.None, Set(mixed, ConfigResource.Broker(2), ListenerLimit, "5").Error);
-        Assert.Equal(ErrorCode.None, Set(Images.Of(upgraded), ConfigResource.AllBrokers, ListenerLimit, "5").Error);
+        Assert.Equal(ErrorCode.InvalidConfig, SetConfig(mixed, ConfigResource.AllBrokers, ListenerLimit, "5").Error);
+        Assert.Equal(ErrorCode.None, SetConfig(mixed, ConfigResource.Broker(2), ListenerLimit, "5").Error);
+        Assert.Equal(ErrorCode.None, SetConfig(Images.Of(upgraded), ConfigResource.AllBrokers, ListenerLimit, "5").Error);
     }
 
     [Theory]
@@ -66,8 +66,8 @@ public sealed class ConfigEffectTests
         var created = ((CreateTopicsResponse)decision.Response).Topics[0];
         Assert.Equal(expected, created.ErrorCode);
         Assert.Equal(!isUpgraded, created.ErrorMessage?.Contains("broker 2 runs an earlier version", StringComparison.Ordinal) == true);
-        Assert.Equal(expected, Set(image, Orders, KeyIndexes.Setting, "true").Error);
-        Assert.Equal(ErrorCode.None, Set(image, Orders, KeyIndexes.Setting, "false").Error);
+        Assert.Equal(expected, SetConfig(image, Orders, KeyIndexes.Setting, "true").Error);
+        Assert.Equal(ErrorCode.None, SetConfig(image, Orders, KeyIndexes.Setting, "false").Error);
     }
 
     [Theory]
@@ -83,7 +83,7 @@ public sealed class ConfigEffectTests
         Assert.Equal(expected, Assert.IsType<ConfigRecord>(Assert.Single(records)).Value);
     }
 
-    private static (ErrorCode Error, MetadataImage Image) Set(MetadataImage image, ConfigResource target, string name, string value)
+    private static (ErrorCode Error, MetadataImage Image) SetConfig(MetadataImage image, ConfigResource target, string name, string value)
     {
         var request = new IncrementalAlterConfigsRequest
         {

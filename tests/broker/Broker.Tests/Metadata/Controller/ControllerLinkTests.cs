@@ -15,17 +15,17 @@ public sealed class ControllerLinkTests : TestKit
 {
     private static readonly AllocateProducerIdsRequest Request = new() { BrokerId = 1, BrokerEpoch = 7 };
 
-    private readonly MetadataStore _there = new();
-    private readonly MetadataStore _here = new();
-    private readonly ControllerClient _controllerThere = new();
-    private readonly ControllerClient _askerHere = new();
+    private readonly MetadataStore _remoteStore = new();
+    private readonly MetadataStore _localStore = new();
+    private readonly ControllerClient _remoteClient = new();
+    private readonly ControllerClient _localClient = new();
     private readonly IActorRef _link;
 
     public ControllerLinkTests() : base("akka { loglevel = off, test { startup-timeout = 3m, default-timeout = 3m } }")
     {
         // The gateway of the other node lives in the same actor system here; an address without a host leads to it.
-        Sys.ActorOf(ControllerGateway.Props(_controllerThere, _there), ControllerGateway.Name);
-        _askerHere.Link = _link = Sys.ActorOf(ControllerLink.Props(_here, TimeProvider.System));
+        Sys.ActorOf(ControllerGateway.Props(_remoteClient, _remoteStore), ControllerGateway.Name);
+        _localClient.Link = _link = Sys.ActorOf(ControllerLink.Props(_localStore, TimeProvider.System));
     }
 
     private Address There => new("akka", Sys.Name);
@@ -33,34 +33,34 @@ public sealed class ControllerLinkTests : TestKit
     [Fact]
     public async Task A_response_comes_once_this_node_has_applied_what_it_speaks_of()
     {
-        _controllerThere.Controller = TestActor;
+        _remoteClient.Controller = TestActor;
         _link.Tell(new ControllerLink.ControllerAt(There));
-        var response = _askerHere.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout);
+        var response = _localClient.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout);
         var decide = await ExpectMsgAsync<ControllerActor.Decide>(Wait.Timeout);
         Assert.Equal((1, 7L), (((AllocateProducerIdsRequest)decide.Request).BrokerId, ((AllocateProducerIdsRequest)decide.Request).BrokerEpoch));
-        _there.Apply([new ProducerIdsRecord { NextProducerId = 1000 }], lastOffset: 5, epoch: 1, isSnapshot: false);
+        _remoteStore.Apply([new ProducerIdsRecord { NextProducerId = 1000 }], lastOffset: 5, epoch: 1, isSnapshot: false);
         decide.Reply.SetResult(new AllocateProducerIdsResponse { ProducerIdStart = 0, ProducerIdLen = 1000 });
         // The link has the response when it serves this, which it was sent later.
         await _link.Ask<ActorIdentity>(new Identify(1), Wait.Timeout);
         Assert.False(response.IsCompleted);
-        _here.Apply([new ProducerIdsRecord { NextProducerId = 1000 }], lastOffset: 5, epoch: 1, isSnapshot: false);
+        _localStore.Apply([new ProducerIdsRecord { NextProducerId = 1000 }], lastOffset: 5, epoch: 1, isSnapshot: false);
         Assert.Equal(1000, (await response).ProducerIdLen);
     }
 
     [Fact]
     public async Task Without_a_controller_it_is_said_so_at_once()
     {
-        await Assert.ThrowsAsync<NotControllerException>(() => _askerHere.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout));
+        await Assert.ThrowsAsync<NotControllerException>(() => _localClient.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout));
         _link.Tell(new ControllerLink.ControllerAt(There));
-        await Assert.ThrowsAsync<NotControllerException>(() => _askerHere.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout));
+        await Assert.ThrowsAsync<NotControllerException>(() => _localClient.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout));
     }
 
     [Fact]
     public async Task Who_waits_when_the_controller_changes_is_reported()
     {
-        _controllerThere.Controller = TestActor;
+        _remoteClient.Controller = TestActor;
         _link.Tell(new ControllerLink.ControllerAt(There));
-        var response = _askerHere.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout);
+        var response = _localClient.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout);
         await ExpectMsgAsync<ControllerActor.Decide>(Wait.Timeout);
         _link.Tell(new ControllerLink.ControllerAt(null));
         await Assert.ThrowsAsync<NotControllerException>(() => response);
@@ -69,9 +69,9 @@ public sealed class ControllerLinkTests : TestKit
     [Fact]
     public async Task A_decision_that_failed_is_no_reason_to_ask_again()
     {
-        _controllerThere.Controller = TestActor;
+        _remoteClient.Controller = TestActor;
         _link.Tell(new ControllerLink.ControllerAt(There));
-        var response = _askerHere.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout);
+        var response = _localClient.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout);
         (await ExpectMsgAsync<ControllerActor.Decide>(Wait.Timeout)).Reply.SetException(new ArgumentException("a bug"));
         Assert.Contains("a bug", (await Assert.ThrowsAsync<InvalidOperationException>(() => response)).Message);
     }
@@ -81,21 +81,21 @@ public sealed class ControllerLinkTests : TestKit
     public async Task A_controller_that_ends_with_the_request_unread_is_none()
     {
         var ending = Sys.ActorOf(Akka.TestKit.TestActors.BlackHoleActor.Props);
-        _controllerThere.Controller = ending;
+        _remoteClient.Controller = ending;
         _link.Tell(new ControllerLink.ControllerAt(There));
         ending.Tell(PoisonPill.Instance);
-        await Assert.ThrowsAsync<NotControllerException>(() => _askerHere.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout));
+        await Assert.ThrowsAsync<NotControllerException>(() => _localClient.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout));
     }
 
     [Fact]
     public async Task A_request_that_cannot_be_sent_fails_alone()
     {
-        _controllerThere.Controller = TestActor;
+        _remoteClient.Controller = TestActor;
         _link.Tell(new ControllerLink.ControllerAt(There));
-        var other = _askerHere.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout);
+        var other = _localClient.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout);
         var broken = new CreateTopicsRequest { Topics = [null!] };
-        await Assert.ThrowsAsync<InvalidOperationException>(() => _askerHere.RequestAsync<CreateTopicsResponse>(broken, Wait.Timeout));
-        _here.Apply([], lastOffset: 0, epoch: 1, isSnapshot: false);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => _localClient.RequestAsync<CreateTopicsResponse>(broken, Wait.Timeout));
+        _localStore.Apply([], lastOffset: 0, epoch: 1, isSnapshot: false);
         (await ExpectMsgAsync<ControllerActor.Decide>(Wait.Timeout)).Reply.SetResult(new AllocateProducerIdsResponse { ProducerIdLen = 1000 });
         Assert.Equal(1000, (await other).ProducerIdLen);
     }
@@ -105,7 +105,7 @@ public sealed class ControllerLinkTests : TestKit
     [InlineData(999, 0)]
     public async Task A_request_of_another_version_is_refused_in_words(short apiKey, short version)
     {
-        _controllerThere.Controller = TestActor;
+        _remoteClient.Controller = TestActor;
         var gateway = Sys.ActorSelection(new RootActorPath(There) / "user" / ControllerGateway.Name);
         var response = await gateway.Ask<ControllerResponse>(new ControllerRequest(3, apiKey, version, new byte[] { 1 }), Wait.Timeout);
         Assert.Equal((3, ControllerOutcome.Failed), (response.Id, response.Outcome));

@@ -20,12 +20,12 @@ public sealed class DelegationTokenTests
         MaxLifetimeMs = 2 * Day,
     };
 
-    private MetadataImage _image = Images.Of(WithKey(1));
+    private MetadataImage _image = Images.Of(CreateBrokerWithKey(1));
 
     [Fact]
     public void No_token_is_made_while_a_broker_lacks_the_key_or_cannot_read_it()
     {
-        var rejected = TokenDecisions.Create(Images.Of(WithKey(1), Images.Broker(2)), Request, At(0));
+        var rejected = TokenDecisions.Create(Images.Of(CreateBrokerWithKey(1), Images.Broker(2)), Request, CreateContextAt(0));
         Assert.Equal(ErrorCode.DelegationTokenAuthDisabled, ((CreateDelegationTokenResponse)rejected.Response).ErrorCode);
         Assert.Empty(rejected.Records);
     }
@@ -33,41 +33,41 @@ public sealed class DelegationTokenTests
     [Fact]
     public void A_token_is_renewed_up_to_its_lifetime_is_found_in_a_snapshot_and_is_removed_when_it_has_expired()
     {
-        var made = Do<CreateDelegationTokenResponse>(TokenDecisions.Create(_image, Request, At(0)));
+        var made = ApplyDecision<CreateDelegationTokenResponse>(TokenDecisions.Create(_image, Request, CreateContextAt(0)));
         var id = Encoding.UTF8.GetBytes(made.TokenId);
         Assert.Equal((Day, 2 * Day), (made.ExpiryTimestampMs, made.MaxTimestampMs));
         Assert.Equal((ErrorCode.None, Day + 5), Renew(at: 5, long.MaxValue));
         Assert.Equal((ErrorCode.None, 2 * Day), Renew(at: Day + 4, -1));
-        var shortened = TokenDecisions.Expire(_image, new() { Hmac = id, ExpiryTimePeriodMs = 10 }, At(Day + 10));
-        Assert.Equal(Day + 20, Do<ExpireDelegationTokenResponse>(shortened).ExpiryTimestampMs);
+        var shortened = TokenDecisions.Expire(_image, new() { Hmac = id, ExpiryTimePeriodMs = 10 }, CreateContextAt(Day + 10));
+        Assert.Equal(Day + 20, ApplyDecision<ExpireDelegationTokenResponse>(shortened).ExpiryTimestampMs);
 
         var restored = Images.Of([.. ImageRecords.Of(_image)]).Access.Tokens[made.TokenId];
         Assert.Equal(
             ("User:alice", "User:admin", "User:bob", Day + 20, 2 * Day),
             (restored.Owner, restored.Requester, Assert.Single(restored.Renewers), restored.ExpiryMs, restored.MaxMs));
 
-        Assert.Empty(TokenDecisions.Sweep(_image, At(Day + 19)));
+        Assert.Empty(TokenDecisions.Sweep(_image, CreateContextAt(Day + 19)));
         Assert.Equal(ErrorCode.DelegationTokenExpired, Renew(at: Day + 20, -1).Error);
-        _image = _image.Apply([.. TokenDecisions.Sweep(_image, At(Day + 20))]);
+        _image = _image.Apply([.. TokenDecisions.Sweep(_image, CreateContextAt(Day + 20))]);
         Assert.Equal(ErrorCode.DelegationTokenNotFound, Renew(at: Day + 20, -1).Error);
 
         (ErrorCode Error, long ExpiryMs) Renew(long at, long periodMs)
         {
-            var response = Do<RenewDelegationTokenResponse>(TokenDecisions.Renew(_image, new() { Hmac = id, RenewPeriodMs = periodMs }, At(at)));
+            var response = ApplyDecision<RenewDelegationTokenResponse>(TokenDecisions.Renew(_image, new() { Hmac = id, RenewPeriodMs = periodMs }, CreateContextAt(at)));
             return (response.ErrorCode, response.ExpiryTimestampMs);
         }
     }
 
-    private static ControllerContext At(long nowMs) => new(StaticSettings.Defaults, new Random(1), Guid.NewGuid) { Time = TestClock.Create(nowMs) };
+    private static ControllerContext CreateContextAt(long nowMs) => new(StaticSettings.Defaults, new Random(1), Guid.NewGuid) { Time = TestClock.Create(nowMs) };
 
-    private static RegisterBrokerRecord WithKey(int id)
+    private static RegisterBrokerRecord CreateBrokerWithKey(int id)
     {
         var broker = Images.Broker(id);
         broker.Features = [new() { Name = TokenDecisions.Feature, MaxSupportedVersion = 1 }];
         return broker;
     }
 
-    private T Do<T>(Decision decision)
+    private T ApplyDecision<T>(Decision decision)
     {
         _image = _image.Apply([.. decision.Records]);
         return (T)decision.Response;

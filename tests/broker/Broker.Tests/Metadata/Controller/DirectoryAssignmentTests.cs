@@ -23,7 +23,7 @@ public sealed class DirectoryAssignmentTests
     [Fact]
     public void A_move_keeps_where_replicas_lie_that_stay()
     {
-        var image = Assigned();
+        var image = CreateAssignedImage();
         var request = new AlterPartitionReassignmentsRequest
         {
             Topics = [new() { Name = "orders", Partitions = [new() { PartitionIndex = 0, Replicas = [3, 2] }] }]
@@ -49,7 +49,7 @@ public sealed class DirectoryAssignmentTests
         Assert.Equal([(0, ErrorCode.None), (1, ErrorCode.None)], Assign(ref image, 2, (SecondOf2, 0), (FirstOf2, 1)));
         Assert.Equal(
             [SecondOf2, FirstOf2, DirectoryIds.Unassigned], image.FindTopic("orders")!.Partitions.Select(partition => partition.DirectoryOf(2)));
-        Assert.Equal([(1, 0, "1,2"), (2, 0, "2,1"), (1, 0, "1")], Leaders(image));
+        Assert.Equal([(1, 0, "1,2"), (2, 0, "2,1"), (1, 0, "1")], DescribeLeaders(image));
         var again = image.FindTopic("orders")!.Partitions[0].PartitionEpoch;
         Assign(ref image, 2, (SecondOf2, 0));
         Assert.Equal(again, image.FindTopic("orders")!.Partitions[0].PartitionEpoch);
@@ -101,10 +101,10 @@ public sealed class DirectoryAssignmentTests
     [Fact]
     public void A_directory_that_fails_costs_what_lies_in_it_and_others_lead_there()
     {
-        var image = Assigned();
-        Assert.False(Beat(ref image, 2, SecondOf2).IsFenced);
+        var image = CreateAssignedImage();
+        Assert.False(SendHeartbeat(ref image, 2, SecondOf2).IsFenced);
         Assert.Equal([FirstOf2], image.Brokers[2].LogDirectories.AsEnumerable());
-        Assert.Equal([(1, 0, "1,2"), (1, 1, "1"), (1, 0, "1")], Leaders(image));
+        Assert.Equal([(1, 0, "1,2"), (1, 1, "1"), (1, 0, "1")], DescribeLeaders(image));
         Assert.Empty(BrokerHeartbeatDecision.Decide(image, new() { BrokerId = 2, OfflineLogDirs = [SecondOf2] }, Decisions.Context()).Records);
         var back = new AlterPartitionRequest
         {
@@ -126,26 +126,26 @@ public sealed class DirectoryAssignmentTests
     [Fact]
     public void The_only_complete_copy_stays_in_sync_in_a_directory_that_is_offline_and_leads_again_when_it_comes_back()
     {
-        var image = Assigned().Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 1, Isr = [2] });
-        Beat(ref image, 2, SecondOf2);
-        Assert.Equal([(1, 0, "1,2"), (-1, 1, "2"), (1, 0, "1")], Leaders(image));
+        var image = CreateAssignedImage().Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 1, Isr = [2] });
+        SendHeartbeat(ref image, 2, SecondOf2);
+        Assert.Equal([(1, 0, "1,2"), (-1, 1, "2"), (1, 0, "1")], DescribeLeaders(image));
         // Another broker's coming is no reason to elect it, nor is its own without the directory.
         image = image.Apply(Images.Broker(2, fenced: true), new BrokerRegistrationChangeRecord { BrokerId = 2, LogDirs = [FirstOf2] });
-        Beat(ref image, 2);
-        Assert.Equal([(1, 0, "1,2"), (-1, 1, "2"), (1, 0, "1")], Leaders(image));
+        SendHeartbeat(ref image, 2);
+        Assert.Equal([(1, 0, "1,2"), (-1, 1, "2"), (1, 0, "1")], DescribeLeaders(image));
         image = image.Apply(Images.Broker(2, fenced: true), new BrokerRegistrationChangeRecord { BrokerId = 2, LogDirs = [FirstOf2, SecondOf2] });
-        Beat(ref image, 2);
-        Assert.Equal([(1, 0, "1,2"), (2, 2, "2"), (1, 0, "1")], Leaders(image));
+        SendHeartbeat(ref image, 2);
+        Assert.Equal([(1, 0, "1,2"), (2, 2, "2"), (1, 0, "1")], DescribeLeaders(image));
     }
 
     [Fact]
     public void A_broker_whose_last_directory_fails_is_fenced_and_not_let_in()
     {
-        var image = Assigned();
-        Assert.True(Beat(ref image, 2, FirstOf2, SecondOf2).IsFenced);
+        var image = CreateAssignedImage();
+        Assert.True(SendHeartbeat(ref image, 2, FirstOf2, SecondOf2).IsFenced);
         Assert.True(image.Brokers[2].Fenced);
-        Assert.Equal([(1, 0, "1"), (1, 1, "1"), (1, 0, "1")], Leaders(image));
-        Assert.True(Beat(ref image, 2, FirstOf2, SecondOf2).IsFenced);
+        Assert.Equal([(1, 0, "1"), (1, 1, "1"), (1, 0, "1")], DescribeLeaders(image));
+        Assert.True(SendHeartbeat(ref image, 2, FirstOf2, SecondOf2).IsFenced);
         Assert.True(image.Brokers[2].Fenced);
     }
 
@@ -153,15 +153,15 @@ public sealed class DirectoryAssignmentTests
     public void A_replica_that_turns_out_to_lie_in_a_failed_directory_leads_nothing_until_it_lies_elsewhere()
     {
         var image = Topics();
-        Beat(ref image, 2, SecondOf2);
-        Assert.Equal([(1, 0, "1,2"), (2, 0, "2,1"), (1, 0, "1")], Leaders(image));
+        SendHeartbeat(ref image, 2, SecondOf2);
+        Assert.Equal([(1, 0, "1,2"), (2, 0, "2,1"), (1, 0, "1")], DescribeLeaders(image));
         Assert.Equal([(1, ErrorCode.None)], Assign(ref image, 2, (SecondOf2, 1)));
-        Assert.Equal([(1, 0, "1,2"), (1, 1, "1"), (1, 0, "1")], Leaders(image));
+        Assert.Equal([(1, 0, "1,2"), (1, 1, "1"), (1, 0, "1")], DescribeLeaders(image));
         image = image.Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Isr = [2], Leader = 2 });
         Assign(ref image, 2, (DirectoryIds.Lost, 0));
-        Assert.Equal((-1, 2, "2"), Leaders(image).First());
+        Assert.Equal((-1, 2, "2"), DescribeLeaders(image).First());
         Assign(ref image, 2, (FirstOf2, 0));
-        Assert.Equal((2, 3, "2"), Leaders(image).First());
+        Assert.Equal((2, 3, "2"), DescribeLeaders(image).First());
     }
 
     /// <summary>Broker 2 is started again without the directory that failed, having closed the other one, and copies from broker 1.</summary>
@@ -174,7 +174,7 @@ public sealed class DirectoryAssignmentTests
             Images.Topic("orders", Images.Orders),
             Images.Partition(Images.Orders, 0, 1, 2));
         Assign(ref image, 2, (SecondOf2, 0));
-        Beat(ref image, 2, SecondOf2);
+        SendHeartbeat(ref image, 2, SecondOf2);
         Assert.Equal([2], image.FindTopic("orders")!.Partitions[0].EligibleLeaderReplicas.AsEnumerable());
         Assign(ref image, 2, (FirstOf2, 0));
         image = image.Apply([.. BrokerHeartbeatDecision.Decide(image, new() { BrokerId = 1, WantFence = true }, Decisions.Context()).Records]);
@@ -191,7 +191,7 @@ public sealed class DirectoryAssignmentTests
         Images.Partition(Images.Orders, 2, 1));
 
     /// <summary>The first partition lies in the second broker's first directory, and so on.</summary>
-    private static MetadataImage Assigned()
+    private static MetadataImage CreateAssignedImage()
     {
         var image = Topics();
         Assign(ref image, 2, (FirstOf2, 0), (SecondOf2, 1));
@@ -224,7 +224,7 @@ public sealed class DirectoryAssignmentTests
         .SelectMany(directory => directory.Topics).SelectMany(topic => topic.Partitions)
         .Select(partition => (partition.PartitionIndex, partition.ErrorCode));
 
-    private static BrokerHeartbeatResponse Beat(ref MetadataImage image, int broker, params Guid[] offline)
+    private static BrokerHeartbeatResponse SendHeartbeat(ref MetadataImage image, int broker, params Guid[] offline)
     {
         var request = new BrokerHeartbeatRequest { BrokerId = broker, BrokerEpoch = image.Brokers[broker].Epoch, OfflineLogDirs = [.. offline] };
         var decision = BrokerHeartbeatDecision.Decide(image, request, Decisions.Context());
@@ -232,7 +232,7 @@ public sealed class DirectoryAssignmentTests
         return (BrokerHeartbeatResponse)decision.Response;
     }
 
-    private static IEnumerable<(int Leader, int Epoch, string Isr)> Leaders(MetadataImage image) =>
+    private static IEnumerable<(int Leader, int Epoch, string Isr)> DescribeLeaders(MetadataImage image) =>
         image.FindTopic("orders")!.Partitions.Select(partition => (partition.Leader, partition.LeaderEpoch, string.Join(',', partition.Isr)));
 
     private static int PartitionEpoch(MetadataImage image, int index) => image.FindTopic("orders")!.Partitions[index].PartitionEpoch;

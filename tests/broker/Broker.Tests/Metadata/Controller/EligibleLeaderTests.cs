@@ -28,22 +28,22 @@ public sealed class EligibleLeaderTests
     [Fact]
     public void A_leader_that_goes_on_alone_leaves_all_others_eligible()
     {
-        Alter(1);
+        AlterIsr(1);
         Assert.Equal("isr 1 elr 2,3 last - leader 1/0", State);
     }
 
     [Fact]
     public void Nobody_is_eligible_any_more_when_enough_are_in_sync()
     {
-        Alter(1);
-        Alter(1, 3);
+        AlterIsr(1);
+        AlterIsr(1, 3);
         Assert.Equal("isr 1,3 elr - last - leader 1/0", State);
     }
 
     [Fact]
     public void Who_is_eligible_leads_when_nobody_in_sync_can()
     {
-        Alter(1);
+        AlterIsr(1);
         Fence(3);
         Fence(1);
         Assert.Equal("isr 2 elr 3,1 last - leader 2/1", State);
@@ -54,7 +54,7 @@ public sealed class EligibleLeaderTests
     public void Who_is_in_sync_leads_before_who_is_only_eligible()
     {
         Configure("min.insync.replicas", "3");
-        Alter(1, 3);
+        AlterIsr(1, 3);
         Assert.Equal("isr 1,3 elr 2 last - leader 1/0", State);
         Fence(1);
         Assert.Equal("isr 3 elr 2,1 last - leader 3/1", State);
@@ -65,9 +65,9 @@ public sealed class EligibleLeaderTests
     {
         FenceAll();
         Assert.Equal("isr - elr 2,1 last 1 leader -1/1", State);
-        Come(3);
+        Unfence(3);
         Assert.Equal("isr - elr 2,1 last 1 leader -1/1", State);
-        Come(2);
+        Unfence(2);
         Assert.Equal("isr 2 elr 1 last 1 leader 2/2", State);
     }
 
@@ -93,7 +93,7 @@ public sealed class EligibleLeaderTests
     [Fact]
     public void A_broker_that_comes_back_without_having_closed_its_logs_leaves_the_isr_for_who_is_eligible()
     {
-        Alter(1);
+        AlterIsr(1);
         Register(1, previousEpoch: -1);
         Assert.Equal("isr 2 elr 3 last - leader 2/1", State);
         Register(2, previousEpoch: -1);
@@ -103,7 +103,7 @@ public sealed class EligibleLeaderTests
     [Fact]
     public void A_broker_that_closed_its_logs_and_comes_back_unnoticed_leaves_the_isr_and_is_eligible()
     {
-        Alter(1, 2);
+        AlterIsr(1, 2);
         Register(1, previousEpoch: 31);
         Assert.Equal("isr 2 elr 1 last - leader 2/1", State);
     }
@@ -119,26 +119,26 @@ public sealed class EligibleLeaderTests
         }
 
         Assert.Equal($"isr - elr - last {third} leader -1", State[..State.IndexOf('/')]);
-        Come(second);
+        Unfence(second);
         Assert.Equal(PartitionRegistration.NoLeader, Partition.Leader);
-        Come(third);
+        Unfence(third);
         Assert.Equal($"isr {third} elr - last - leader {third}", State[..State.IndexOf('/')]);
         Assert.Equal(1, Partition.LeaderRecoveryState);
         // It has recovered when it says who else is in sync.
-        Alter(third, second);
+        AlterIsr(third, second);
         Assert.Equal(0, Partition.LeaderRecoveryState);
     }
 
     [Fact]
     public void A_leader_that_claims_to_recover_without_having_lost_anything_is_refused() =>
-        Assert.Equal(ErrorCode.InvalidRequest, AlterTo([1], recoveryState: 1));
+        Assert.Equal(ErrorCode.InvalidRequest, ProposeIsr([1], recoveryState: 1));
 
     [Fact]
     public void An_unclean_election_leaves_nobody_eligible()
     {
         FenceAll();
         Configure("unclean.leader.election.enable", "true");
-        Come(3);
+        Unfence(3);
         Assert.Equal("isr 3 elr - last - leader 3/2", State);
         Assert.Equal(1, Partition.LeaderRecoveryState);
     }
@@ -149,7 +149,7 @@ public sealed class EligibleLeaderTests
     [InlineData("3", "isr 1 elr 2,3 last - leader 1/0")]
     public void Where_fewer_have_to_be_in_sync_those_that_are_may_commit_what_the_eligible_lack(string minInSync, string expected)
     {
-        Alter(1);
+        AlterIsr(1);
         Configure("min.insync.replicas", minInSync);
         Assert.Equal(expected, State);
         var epoch = Partition.PartitionEpoch;
@@ -160,7 +160,7 @@ public sealed class EligibleLeaderTests
     [Fact]
     public void A_setting_of_all_brokers_counts_and_a_topics_own_counts_more()
     {
-        Alter(1);
+        AlterIsr(1);
         Configure("min.insync.replicas", "2");
         Configure(ConfigResource.AllBrokers, "min.insync.replicas", "1");
         Assert.Equal("isr 1 elr 2,3 last - leader 1/0", State);
@@ -171,7 +171,7 @@ public sealed class EligibleLeaderTests
     [Fact]
     public void A_replica_that_is_assigned_elsewhere_is_not_eligible()
     {
-        Alter(1);
+        AlterIsr(1);
         var request = new AlterPartitionReassignmentsRequest { Topics = [new() { Name = "orders", Partitions = [new() { Replicas = [1, 2] }] }] };
         Apply(AlterPartitionReassignmentsDecision.Decide(_image, request, Decisions.Context()));
         Assert.Equal("isr 1 elr 2 last - leader 1/1", State);
@@ -184,7 +184,7 @@ public sealed class EligibleLeaderTests
         Fence(1);
         var single = _image.FindTopic("single")!.Partitions[0];
         Assert.Equal([1], single.EligibleLeaderReplicas.AsEnumerable());
-        Come(1);
+        Unfence(1);
         single = _image.FindTopic("single")!.Partitions[0];
         Assert.Equal(("1", 1, 0), (string.Join(',', single.Isr), single.Leader, single.EligibleLeaderReplicas.Length));
     }
@@ -215,9 +215,9 @@ public sealed class EligibleLeaderTests
     public void Without_them_again_the_eligible_are_in_sync_where_nobody_else_is()
     {
         FenceAll();
-        Level(0);
+        SetFeatureLevel(0);
         Assert.Equal("isr 2,1 elr - last - leader -1/1", State);
-        Come(1);
+        Unfence(1);
         Assert.Equal("isr 2,1 elr - last - leader 1/2", State);
     }
 
@@ -227,13 +227,13 @@ public sealed class EligibleLeaderTests
         FenceAll();
         Register(2, previousEpoch: -1);
         Register(1, previousEpoch: -1);
-        Level(0);
+        SetFeatureLevel(0);
         Assert.Equal("isr 1 elr - last - leader -1/1", State);
     }
 
-    private string State => $"isr {List(Partition.Isr)} elr {List(Partition.EligibleLeaderReplicas)} last {List(Partition.LastKnownElr)} leader {Partition.Leader}/{Partition.LeaderEpoch}";
+    private string State => $"isr {FormatReplicas(Partition.Isr)} elr {FormatReplicas(Partition.EligibleLeaderReplicas)} last {FormatReplicas(Partition.LastKnownElr)} leader {Partition.Leader}/{Partition.LeaderEpoch}";
 
-    private static string List(IReadOnlyCollection<int> replicas) => replicas.Count == 0 ? "-" : string.Join(',', replicas);
+    private static string FormatReplicas(IReadOnlyCollection<int> replicas) => replicas.Count == 0 ? "-" : string.Join(',', replicas);
 
     private void Apply(Decision decision) => _image = _image.Apply([.. decision.Records]);
 
@@ -244,11 +244,11 @@ public sealed class EligibleLeaderTests
         Fence(1);
     }
 
-    private void Fence(int broker) => Beat(new() { BrokerId = broker, WantFence = true });
+    private void Fence(int broker) => SendHeartbeat(new() { BrokerId = broker, WantFence = true });
 
-    private void Come(int broker) => Beat(new() { BrokerId = broker, CurrentMetadataOffset = long.MaxValue });
+    private void Unfence(int broker) => SendHeartbeat(new() { BrokerId = broker, CurrentMetadataOffset = long.MaxValue });
 
-    private void Beat(BrokerHeartbeatRequest request)
+    private void SendHeartbeat(BrokerHeartbeatRequest request)
     {
         request.BrokerEpoch = _image.Brokers[request.BrokerId].Epoch;
         Apply(BrokerHeartbeatDecision.Decide(_image, request, Decisions.Context()));
@@ -270,13 +270,13 @@ public sealed class EligibleLeaderTests
         return ((BrokerRegistrationResponse)decision.Response).ErrorCode;
     }
 
-    private void Alter(params int[] isr) => Assert.Equal(ErrorCode.None, AlterTo(isr));
+    private void AlterIsr(params int[] isr) => Assert.Equal(ErrorCode.None, ProposeIsr(isr));
 
-    private ErrorCode AlterTo(int[] isr, sbyte recoveryState = 0)
+    private ErrorCode ProposeIsr(int[] isr, sbyte recoveryState = 0)
     {
         foreach (var fenced in isr.Where(id => _image.Brokers[id].Fenced))
         {
-            Come(fenced);
+            Unfence(fenced);
         }
 
         var request = new AlterPartitionRequest
@@ -327,7 +327,7 @@ public sealed class EligibleLeaderTests
         Apply(decision);
     }
 
-    private void Level(short level)
+    private void SetFeatureLevel(short level)
     {
         var request = new UpdateFeaturesRequest
         {

@@ -28,7 +28,7 @@ public sealed class FeatureUpdateTests
     [InlineData("", 1, Up)]
     public void A_level_that_cannot_be_is_refused(string feature, short level, sbyte type)
     {
-        var decision = UpdateFeaturesDecision.Decide(At(30), Request((feature, level, type)), Decisions.Context());
+        var decision = UpdateFeaturesDecision.Decide(ImageAtLevel(30), Request((feature, level, type)), Decisions.Context());
         Assert.Equal(ErrorCode.InvalidUpdateVersion, Error(decision));
         Assert.Empty(decision.Records);
     }
@@ -39,7 +39,7 @@ public sealed class FeatureUpdateTests
     [InlineData("kraft.version", 1, Up)]
     public void The_level_that_is_in_force_already_changes_nothing(string feature, short level, sbyte type)
     {
-        var decision = UpdateFeaturesDecision.Decide(At(30), Request((feature, level, type)), Decisions.Context());
+        var decision = UpdateFeaturesDecision.Decide(ImageAtLevel(30), Request((feature, level, type)), Decisions.Context());
         Assert.Equal(ErrorCode.None, Error(decision));
         Assert.Empty(decision.Records);
     }
@@ -47,9 +47,9 @@ public sealed class FeatureUpdateTests
     [Fact]
     public void A_level_that_every_broker_knows_is_taken()
     {
-        var decision = UpdateFeaturesDecision.Decide(At(20), Request(("metadata.version", 30, Up)), Decisions.Context());
+        var decision = UpdateFeaturesDecision.Decide(ImageAtLevel(20), Request(("metadata.version", 30, Up)), Decisions.Context());
         Assert.Equal(ErrorCode.None, Error(decision));
-        Assert.Equal(30, At(20).Apply([.. decision.Records]).Features["metadata.version"]);
+        Assert.Equal(30, ImageAtLevel(20).Apply([.. decision.Records]).Features["metadata.version"]);
     }
 
     [Fact]
@@ -57,11 +57,11 @@ public sealed class FeatureUpdateTests
     {
         var request = Request(("metadata.version", 30, Up));
         request.ValidateOnly = true;
-        var decision = UpdateFeaturesDecision.Decide(At(20), request, Decisions.Context());
+        var decision = UpdateFeaturesDecision.Decide(ImageAtLevel(20), request, Decisions.Context());
         Assert.Equal(ErrorCode.None, Error(decision));
         Assert.Empty(decision.Records);
         request.FeatureUpdates[0].MaxVersionLevel = 31;
-        Assert.Equal(ErrorCode.InvalidUpdateVersion, Error(UpdateFeaturesDecision.Decide(At(20), request, Decisions.Context())));
+        Assert.Equal(ErrorCode.InvalidUpdateVersion, Error(UpdateFeaturesDecision.Decide(ImageAtLevel(20), request, Decisions.Context())));
     }
 
     [Theory]
@@ -72,7 +72,7 @@ public sealed class FeatureUpdateTests
     {
         var second = Images.Broker(2, fenced: isAway);
         second.Features[0].MaxSupportedVersion = highest;
-        var decision = UpdateFeaturesDecision.Decide(At(20).Apply(second), Request(("metadata.version", 30, Up)), Decisions.Context());
+        var decision = UpdateFeaturesDecision.Decide(ImageAtLevel(20).Apply(second), Request(("metadata.version", 30, Up)), Decisions.Context());
         Assert.Equal(expected, Error(decision));
         Assert.Equal(expected == ErrorCode.None ? 1 : 0, decision.Records.Count);
     }
@@ -80,7 +80,7 @@ public sealed class FeatureUpdateTests
     [Fact]
     public void One_that_is_wrong_stops_all()
     {
-        var decision = UpdateFeaturesDecision.Decide(At(20), Request(("metadata.version", 30, Up), ("no.such.version", 1, Up)), Decisions.Context());
+        var decision = UpdateFeaturesDecision.Decide(ImageAtLevel(20), Request(("metadata.version", 30, Up), ("no.such.version", 1, Up)), Decisions.Context());
         Assert.Equal(ErrorCode.InvalidUpdateVersion, Error(decision));
         Assert.Empty(decision.Records);
     }
@@ -89,8 +89,8 @@ public sealed class FeatureUpdateTests
     public void One_that_is_named_twice_counts_as_it_is_named_last()
     {
         var decision = UpdateFeaturesDecision.Decide(
-            At(20), Request(("metadata.version", 31, Up), ("metadata.version", 25, Up)), Decisions.Context());
-        Assert.Equal(25, At(20).Apply([.. decision.Records]).Features["metadata.version"]);
+            ImageAtLevel(20), Request(("metadata.version", 31, Up), ("metadata.version", 25, Up)), Decisions.Context());
+        Assert.Equal(25, ImageAtLevel(20).Apply([.. decision.Records]).Features["metadata.version"]);
     }
 
     [Fact]
@@ -120,7 +120,7 @@ public sealed class FeatureUpdateTests
     {
         var broker = Images.Broker(1);
         broker.Features.Add(new() { Name = Features.EligibleLeadersName, MaxSupportedVersion = 1 });
-        var image = At(30).Apply(
+        var image = ImageAtLevel(30).Apply(
             broker, Images.Config(ConfigResource.Broker(1), "min.insync.replicas", "2"),
             Images.Config(ConfigResource.Broker(9), "min.insync.replicas", "2"),
             Images.Config(ConfigResource.AllBrokers, "min.insync.replicas", before));
@@ -136,16 +136,16 @@ public sealed class FeatureUpdateTests
     [InlineData(Features.GroupVersionName, ErrorCode.InvalidUpdateVersion)]
     public void A_level_of_groups_rises_when_all_brokers_know_it_and_falls_only_where_that_has_an_effect(string feature, ErrorCode lowering)
     {
-        Assert.Equal(ErrorCode.InvalidUpdateVersion, Error(UpdateFeaturesDecision.Decide(At(30), Request((feature, 1, Up)), Decisions.Context())));
+        Assert.Equal(ErrorCode.InvalidUpdateVersion, Error(UpdateFeaturesDecision.Decide(ImageAtLevel(30), Request((feature, 1, Up)), Decisions.Context())));
         var upgraded = Images.Broker(1);
         upgraded.Features.Add(new() { Name = feature, MaxSupportedVersion = 1 });
-        var image = At(30).Apply(upgraded);
+        var image = ImageAtLevel(30).Apply(upgraded);
         image = image.Apply([.. UpdateFeaturesDecision.Decide(image, Request((feature, 1, Up)), Decisions.Context()).Records]);
         Assert.Equal(1, image.Features[feature]);
         Assert.Equal(lowering, Error(UpdateFeaturesDecision.Decide(image, Request((feature, 0, Down)), Decisions.Context())));
     }
 
-    private static MetadataImage At(short level) =>
+    private static MetadataImage ImageAtLevel(short level) =>
         Images.Of(Images.Broker(1), new FeatureLevelRecord { Name = "metadata.version", FeatureLevel = level });
 
     private static UpdateFeaturesRequest Request(params (string Feature, short Level, sbyte Type)[] updates) => new()

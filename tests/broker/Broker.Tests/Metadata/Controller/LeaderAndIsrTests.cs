@@ -17,11 +17,11 @@ public sealed class LeaderAndIsrTests
     public void A_leader_shrinks_and_expands_its_isr_without_a_new_leader_epoch()
     {
         var image = _image;
-        Assert.Equal((ErrorCode.None, 1), Alter(ref image, partitionEpoch: 0, 1, 2));
+        Assert.Equal((ErrorCode.None, 1), AlterIsr(ref image, partitionEpoch: 0, 1, 2));
         Assert.Equal(("1,2", 0, 1), State(image));
-        Assert.Equal((ErrorCode.None, 2), Alter(ref image, partitionEpoch: 1, 1, 2, 3));
+        Assert.Equal((ErrorCode.None, 2), AlterIsr(ref image, partitionEpoch: 1, 1, 2, 3));
         Assert.Equal(("1,2,3", 0, 2), State(image));
-        Assert.Equal((ErrorCode.None, 2), Alter(ref image, partitionEpoch: 2, 1, 2, 3));
+        Assert.Equal((ErrorCode.None, 2), AlterIsr(ref image, partitionEpoch: 2, 1, 2, 3));
     }
 
     [Fact]
@@ -124,7 +124,7 @@ public sealed class LeaderAndIsrTests
         ErrorCode.InvalidRequest,
         ((ElectLeadersResponse)ElectLeadersDecision.Decide(_image, new ElectLeadersRequest { ElectionType = 2 }, Decisions.Context()).Response).ErrorCode);
 
-    private static (ErrorCode Error, int PartitionEpoch) Alter(ref MetadataImage image, int partitionEpoch, params int[] isr)
+    private static (ErrorCode Error, int PartitionEpoch) AlterIsr(ref MetadataImage image, int partitionEpoch, params int[] isr)
     {
         var decision = AlterPartitionDecision.Decide(image, Request(0, partitionEpoch, isr), Decisions.Context());
         image = image.Apply([.. decision.Records]);

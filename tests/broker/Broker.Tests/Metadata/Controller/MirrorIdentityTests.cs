@@ -179,15 +179,15 @@ public sealed class MirrorIdentityTests
 
         public void MarkEpochOf(Site source)
         {
-            var topic = Named();
+            var topic = CreateAlteredTopic();
             topic.Values = [new() { Name = MirrorMarks.SourceLeaderEpoch, Value = source.Epochs.Max().ToString(CultureInfo.InvariantCulture) }];
             Alter(MirrorAction.Mark, new() { Topics = [topic] });
         }
 
         public void Switch()
         {
-            Alter(MirrorAction.Switch, new() { Topics = [Named()], IsFinal = true });
-            var topic = Named();
+            Alter(MirrorAction.Switch, new() { Topics = [CreateAlteredTopic()], IsFinal = true });
+            var topic = CreateAlteredTopic();
             topic.SwitchOffsets = [0, 0];
             Alter(MirrorAction.Move, new() { State = (sbyte)MirrorState.Switched, Topics = [topic] });
         }
@@ -201,7 +201,7 @@ public sealed class MirrorIdentityTests
             return broker;
         }
 
-        private AlterMirrorRequest.AlteredTopic Named() => new() { Name = "orders", TopicId = Topic.Id, Epoch = Mirrored.Epoch };
+        private AlterMirrorRequest.AlteredTopic CreateAlteredTopic() => new() { Name = "orders", TopicId = Topic.Id, Epoch = Mirrored.Epoch };
 
         private void SetEpochs(Func<int, int> change) => Image = Image.Apply([.. Topic.Partitions.Select(
             (partition, index) => ImageRecords.Of(Topic.Id, index, partition with { LeaderEpoch = change(partition.LeaderEpoch) }))]);

@@ -28,9 +28,9 @@ public sealed class MirrorStateTests
     {
         StartWithTopic(partitions: 1);
         Assert.Equal(ErrorCode.InvalidRequest, Move(Orders, MirrorState.Switched));
-        Ask(MirrorAction.Switch, new() { Topics = [new() { Name = "orders" }] });
+        AlterMirror(MirrorAction.Switch, new() { Topics = [new() { Name = "orders" }] });
         var seen = Orders;
-        Ask(MirrorAction.Switch, new() { Topics = [new() { Name = "orders" }], IsFinal = true });
+        AlterMirror(MirrorAction.Switch, new() { Topics = [new() { Name = "orders" }], IsFinal = true });
         Assert.Equal(ErrorCode.InvalidUpdateVersion, Move(seen, MirrorState.Following));
         Assert.Equal(ErrorCode.InvalidRequest, Move(Orders, MirrorState.Following));
         Assert.Equal((MirrorState.Sealing, true), (Orders.State, Orders.IsReadOnly));
@@ -41,18 +41,18 @@ public sealed class MirrorStateTests
     {
         const int Partitions = 2500;
         StartWithTopic(Partitions);
-        Ask(MirrorAction.Switch, new() { Topics = [new() { Name = "orders" }], IsFinal = true });
+        AlterMirror(MirrorAction.Switch, new() { Topics = [new() { Name = "orders" }], IsFinal = true });
         List<long> ends = [.. Enumerable.Range(0, Partitions).Select(index => long.MaxValue - index)];
         Assert.Equal(ErrorCode.InvalidUpdateVersion, Move(Orders, MirrorState.Switched, ends[1..]));
         Assert.Equal(ErrorCode.None, Move(Orders, MirrorState.Switched, ends));
-        Ask(MirrorAction.Pause, new());
+        AlterMirror(MirrorAction.Pause, new());
 
         // Encoding fails for a value that is too long.
         Assert.NotEmpty(_image.Describe());
         _image = Images.Of([.. ImageRecords.Of(_image)]);
         Assert.Equal(("orders", MirrorState.Switched, true), (Orders.Name, Orders.State, Orders.IsPaused));
         Assert.Equal(ends, Orders.SwitchOffsets);
-        Ask(MirrorAction.Stop, new());
+        AlterMirror(MirrorAction.Stop, new());
         Assert.True(_image.Mirrors is { IsEmpty: true, Topics.IsEmpty: true } && _image.FindTopic("orders") is not null);
     }
 
@@ -63,20 +63,20 @@ public sealed class MirrorStateTests
         return broker;
     }
 
-    private ErrorCode Start() => Ask(
+    private ErrorCode Start() => AlterMirror(
         MirrorAction.Start,
         new() { Settings = [new() { Name = "bootstrap.servers", Value = "source:9092" }, new() { Name = "topics", Value = "*" }] });
 
     private void StartWithTopic(int partitions)
     {
         Start();
-        Assert.Equal(ErrorCode.None, Ask(MirrorAction.AddTopics, new() { Topics = [new() { Name = "orders", Partitions = partitions }] }));
+        Assert.Equal(ErrorCode.None, AlterMirror(MirrorAction.AddTopics, new() { Topics = [new() { Name = "orders", Partitions = partitions }] }));
     }
 
-    private ErrorCode Move(MirroredTopic seen, MirrorState to, List<long>? ends = null) => Ask(
+    private ErrorCode Move(MirroredTopic seen, MirrorState to, List<long>? ends = null) => AlterMirror(
         MirrorAction.Move, new() { State = (sbyte)to, Topics = [new() { TopicId = seen.Id, Epoch = seen.Epoch, SwitchOffsets = ends ?? [] }] });
 
-    private ErrorCode Ask(MirrorAction action, AlterMirrorRequest request)
+    private ErrorCode AlterMirror(MirrorAction action, AlterMirrorRequest request)
     {
         request.Mirror = "old";
         request.Action = (sbyte)action;

@@ -18,10 +18,10 @@ public sealed class ReassignmentTests
     {
         Assert.Equal(ErrorCode.None, Reassign(4, 5, 2));
         Assert.Equal("4,5,2,1,3 +4,5 -1,3 isr 1,2,3 leader 1/0", Describe());
-        Assert.Equal(ErrorCode.None, Alter(1, 2, 3, 4));
+        Assert.Equal(ErrorCode.None, AlterIsr(1, 2, 3, 4));
         Assert.Equal("4,5,2,1,3 +4,5 -1,3 isr 1,2,3,4 leader 1/0", Describe());
         // With the old replicas the leader goes, so the proposal is not served by its own outcome.
-        Assert.Equal(ErrorCode.NewLeaderElected, Alter(1, 2, 3, 4, 5));
+        Assert.Equal(ErrorCode.NewLeaderElected, AlterIsr(1, 2, 3, 4, 5));
         Assert.Equal("4,5,2 + - isr 2,4,5 leader 4/1", Describe());
     }
 
@@ -45,10 +45,10 @@ public sealed class ReassignmentTests
     public void A_target_that_is_replaced_on_the_way_leaves_nothing_behind()
     {
         Reassign(1, 2, 4);
-        Alter(1, 2, 3);
+        AlterIsr(1, 2, 3);
         Assert.Equal(ErrorCode.None, Reassign(1, 2, 5));
         Assert.Equal("1,2,5,3,4 +5 -3,4 isr 1,2,3 leader 1/0", Describe());
-        Assert.Equal(ErrorCode.NewLeaderElected, Alter(1, 2, 3, 5));
+        Assert.Equal(ErrorCode.NewLeaderElected, AlterIsr(1, 2, 3, 5));
         Assert.Equal("1,2,5 + - isr 1,2,5 leader 1/1", Describe());
     }
 
@@ -56,7 +56,7 @@ public sealed class ReassignmentTests
     public void A_move_that_is_called_off_ends_where_it_began()
     {
         Reassign(4, 5);
-        Alter(1, 2, 3, 4);
+        AlterIsr(1, 2, 3, 4);
         Assert.Equal(ErrorCode.None, Reassign(null));
         Assert.Equal("1,2,3", string.Join(',', Partition.Replicas.Order()));
         Assert.Equal("1,2,3", string.Join(',', Partition.Isr));
@@ -68,7 +68,7 @@ public sealed class ReassignmentTests
     public void A_move_is_not_called_off_when_only_the_new_replicas_have_everything()
     {
         Reassign(4, 5);
-        Alter(1, 2, 3, 4);
+        AlterIsr(1, 2, 3, 4);
         _image = _image.Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Leader = 4, Isr = [4] });
         Assert.Equal(ErrorCode.InvalidReplicaAssignment, Reassign(null));
         Assert.True(Reassignment.IsInProgress(Partition));
@@ -80,7 +80,7 @@ public sealed class ReassignmentTests
         _image = _image.Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Isr = [1] });
         Reassign(2, 3);
         Assert.Equal("2,3,1 + -1 isr 1 leader 1/0", Describe());
-        Assert.Equal(ErrorCode.NewLeaderElected, Alter(1, 2));
+        Assert.Equal(ErrorCode.NewLeaderElected, AlterIsr(1, 2));
         Assert.Equal("2,3 + - isr 2 leader 2/1", Describe());
     }
 
@@ -143,7 +143,7 @@ public sealed class ReassignmentTests
     public void A_broker_that_is_lost_on_the_way_ends_nothing()
     {
         Reassign(4, 5, 2);
-        Alter(1, 2, 3, 4);
+        AlterIsr(1, 2, 3, 4);
         _image = _image.Apply(
             [
                 .. BrokerHeartbeatDecision.Decide(
@@ -172,7 +172,7 @@ public sealed class ReassignmentTests
         return ((AlterPartitionReassignmentsResponse)decision.Response).Responses[0].Partitions[0].ErrorCode;
     }
 
-    private ErrorCode Alter(params int[] isr)
+    private ErrorCode AlterIsr(params int[] isr)
     {
         var request = new AlterPartitionRequest
         {

@@ -46,7 +46,7 @@ public sealed class TopicChangeTests
     [Fact]
     public void New_partitions_follow_the_old_ones_with_the_same_replication_factor()
     {
-        var decision = Grow("orders", 5);
+        var decision = AddPartitions("orders", 5);
         Assert.Equal(ErrorCode.None, Result(decision).ErrorCode);
         var partitions = TwoTopics.Apply([.. decision.Records]).FindTopic("orders")!.Partitions;
         Assert.Equal(5, partitions.Length);
@@ -62,7 +62,7 @@ public sealed class TopicChangeTests
     [InlineData("orders", 10_003, ErrorCode.PolicyViolation)]
     public void A_count_that_does_not_grow_or_grows_too_far_is_refused(string name, int count, ErrorCode error)
     {
-        var decision = Grow(name, count);
+        var decision = AddPartitions(name, count);
         Assert.Equal(error, Result(decision).ErrorCode);
         Assert.Empty(decision.Records);
     }
@@ -70,15 +70,15 @@ public sealed class TopicChangeTests
     [Fact]
     public void New_partitions_may_be_assigned_by_hand()
     {
-        var decision = Grow("orders", 3, [3, 1]);
+        var decision = AddPartitions("orders", 3, [3, 1]);
         Assert.Equal([3, 1], TwoTopics.Apply([.. decision.Records]).FindTopic("orders")!.Partitions[2].Replicas.AsEnumerable());
-        Assert.Equal(ErrorCode.InvalidReplicaAssignment, Result(Grow("orders", 4, [3, 1])).ErrorCode);
-        Assert.Equal(ErrorCode.InvalidReplicaAssignment, Result(Grow("orders", 3, [3, 9])).ErrorCode);
+        Assert.Equal(ErrorCode.InvalidReplicaAssignment, Result(AddPartitions("orders", 4, [3, 1])).ErrorCode);
+        Assert.Equal(ErrorCode.InvalidReplicaAssignment, Result(AddPartitions("orders", 3, [3, 9])).ErrorCode);
     }
 
     [Fact]
     public void New_partitions_assigned_by_hand_have_as_many_replicas_as_the_old_ones() =>
-        Assert.Equal(ErrorCode.InvalidReplicaAssignment, Result(Grow("orders", 3, [3])).ErrorCode);
+        Assert.Equal(ErrorCode.InvalidReplicaAssignment, Result(AddPartitions("orders", 3, [3])).ErrorCode);
 
     [Fact]
     public void Growing_a_topic_twice_in_one_request_or_only_validating_writes_nothing()
@@ -91,7 +91,7 @@ public sealed class TopicChangeTests
         Assert.Empty(CreatePartitionsDecision.Decide(TwoTopics, validate, Decisions.Context()).Records);
     }
 
-    private static Decision Grow(string name, int count, params int[][] assignments)
+    private static Decision AddPartitions(string name, int count, params int[][] assignments)
     {
         var topic = new CreatePartitionsRequest.CreatePartitionsTopic
         {

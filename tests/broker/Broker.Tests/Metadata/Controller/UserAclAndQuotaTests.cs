@@ -15,7 +15,7 @@ public sealed class UserAclAndQuotaTests
     [Fact]
     public void A_user_is_added_with_the_credential_of_its_password_and_found_again_in_a_snapshot()
     {
-        var image = After(AlterUserScramCredentialsDecision.Decide(MetadataImage.Empty, new() { Upsertions = [User("alice", ScramHash.Sha512)] }));
+        var image = ApplyToEmptyImage(AlterUserScramCredentialsDecision.Decide(MetadataImage.Empty, new() { Upsertions = [User("alice", ScramHash.Sha512)] }));
         var restored = Images.Of([.. ImageRecords.Of(image)]);
         var credential = restored.Access.Users["alice"][ScramHash.Sha512];
         Assert.Equal((true, false), (credential!.IsOf(ScramHash.Sha512, "secret"), credential.IsOf(ScramHash.Sha512, "other")));
@@ -63,7 +63,7 @@ public sealed class UserAclAndQuotaTests
         Assert.Equal(
             [ErrorCode.None, ErrorCode.None, ErrorCode.InvalidRequest],
             ((CreateAclsResponse)decision.Response).Results.Select(result => result.ErrorCode));
-        var image = After(decision);
+        var image = ApplyToEmptyImage(decision);
         Assert.Single(image.Access.Rules);
         Assert.Empty(CreateAclsDecision.Decide(image, request, Decisions.Context()).Records);
     }
@@ -71,7 +71,7 @@ public sealed class UserAclAndQuotaTests
     [Fact]
     public void Rules_are_removed_by_filters_that_may_overlap()
     {
-        var image = After(
+        var image = ApplyToEmptyImage(
             CreateAclsDecision.Decide(
                 MetadataImage.Empty,
                 new() { Creations = [Rule("orders"), Rule("ord", pattern: 4), Rule("*"), Rule("payments")] },
@@ -106,14 +106,14 @@ public sealed class UserAclAndQuotaTests
     [Fact]
     public void Quotas_are_set_removed_and_kept_in_a_snapshot()
     {
-        var image = After(
-            Alter(MetadataImage.Empty, ("user", "alice"), Set(QuotaKeys.ProducerByteRate, 1000), Set(QuotaKeys.RequestPercentage, 12.5)));
-        image = image.Apply([.. Alter(image, ("user", null), Set(QuotaKeys.ConsumerByteRate, 5)).Records]);
-        Assert.Empty(Alter(image, ("user", null), Set(QuotaKeys.ConsumerByteRate, 5)).Records);
+        var image = ApplyToEmptyImage(
+            AlterQuotas(MetadataImage.Empty, ("user", "alice"), Set(QuotaKeys.ProducerByteRate, 1000), Set(QuotaKeys.RequestPercentage, 12.5)));
+        image = image.Apply([.. AlterQuotas(image, ("user", null), Set(QuotaKeys.ConsumerByteRate, 5)).Records]);
+        Assert.Empty(AlterQuotas(image, ("user", null), Set(QuotaKeys.ConsumerByteRate, 5)).Records);
         image = Images.Of([.. ImageRecords.Of(image)]);
         Assert.Equal([1000, 12.5], image.Access.Quotas[new(new("alice"), null, null)].Values);
         image = image.Apply(
-            [.. Alter(image, ("user", null), new AlterClientQuotasRequest.OpData { Key = QuotaKeys.ConsumerByteRate, Remove = true }).Records]);
+            [.. AlterQuotas(image, ("user", null), new AlterClientQuotasRequest.OpData { Key = QuotaKeys.ConsumerByteRate, Remove = true }).Records]);
         Assert.Single(image.Access.Quotas);
     }
 
@@ -128,7 +128,7 @@ public sealed class UserAclAndQuotaTests
     [InlineData("ip", "somewhere", QuotaKeys.ConnectionCreationRate, 5)]
     public void A_quota_that_makes_no_sense_is_refused(string type, string name, string key, double value)
     {
-        var decision = Alter(MetadataImage.Empty, (type, name), Set(key, value));
+        var decision = AlterQuotas(MetadataImage.Empty, (type, name), Set(key, value));
         Assert.Equal(ErrorCode.InvalidRequest, ((AlterClientQuotasResponse)decision.Response).Entries.Single().ErrorCode);
         Assert.Empty(decision.Records);
     }
@@ -172,11 +172,11 @@ public sealed class UserAclAndQuotaTests
         }
     }
 
-    private static MetadataImage After(Decision decision) => MetadataImage.Empty.Apply([.. decision.Records]);
+    private static MetadataImage ApplyToEmptyImage(Decision decision) => MetadataImage.Empty.Apply([.. decision.Records]);
 
     private static AlterClientQuotasRequest.OpData Set(string key, double value) => new() { Key = key, Value = value };
 
-    private static Decision Alter(MetadataImage image, (string Type, string? Name) entity, params AlterClientQuotasRequest.OpData[] changes) => AlterClientQuotasDecision.Decide(
+    private static Decision AlterQuotas(MetadataImage image, (string Type, string? Name) entity, params AlterClientQuotasRequest.OpData[] changes) => AlterClientQuotasDecision.Decide(
         image, new() { Entries = [new() { Entity = [new() { EntityType = entity.Type, EntityName = entity.Name }], Ops = [.. changes] }] });
 
     private static AlterUserScramCredentialsRequest.ScramCredentialUpsertion User(

@@ -14,7 +14,7 @@ internal sealed class MetadataLogFixture : IMetadataLogListener, IDiskErrorSink
     public static readonly string Directory = Path.GetFullPath("/data");
     public static readonly string Folder = Path.GetFullPath("/data/__cluster_metadata-0");
 
-    private readonly TestSignal _heard = new();
+    private readonly TestSignal _changed = new();
 
     public FaultyDisk Disk { get; } = new();
     public FakeTimeProvider Time { get; } = TestClock.Create();
@@ -60,7 +60,7 @@ internal sealed class MetadataLogFixture : IMetadataLogListener, IDiskErrorSink
     }
 
     /// <summary>Checks a condition after each commit, and when the leadership ends.</summary>
-    public Task WhenAsync(Func<bool> condition, string what) => _heard.WhenAsync(condition, expected: what);
+    public Task WhenAsync(Func<bool> condition, string what) => _changed.WhenAsync(condition, expected: what);
 
     public async Task StopAsync()
     {
@@ -83,7 +83,7 @@ internal sealed class MetadataLogFixture : IMetadataLogListener, IDiskErrorSink
         BeforeCommitted?.Invoke();
         Snapshots.Add(isSnapshot);
         Store.Apply(records, lastOffset, epoch, isSnapshot);
-        _heard.Notify();
+        _changed.Notify();
     }
 
     public void BecameLeader(int epoch) => Epoch = epoch;
@@ -91,7 +91,7 @@ internal sealed class MetadataLogFixture : IMetadataLogListener, IDiskErrorSink
     public void LostLeadership(Exception? cause)
     {
         LostBecause = cause;
-        _heard.Notify();
+        _changed.Notify();
     }
 
     void IDiskErrorSink.DiskFailed(string logDirectory, Exception error)

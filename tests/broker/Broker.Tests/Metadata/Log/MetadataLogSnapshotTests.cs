@@ -21,7 +21,7 @@ public sealed class MetadataLogSnapshotTests
         var image = await WithTwoSnapshotsAndATailAsync();
         _fixture.Start();
         Assert.Equal([true, false], _fixture.Snapshots);
-        AssertIs(image);
+        AssertImageEquals(image);
         await _fixture.StopAsync();
     }
 
@@ -38,11 +38,11 @@ public sealed class MetadataLogSnapshotTests
 
         _fixture.Start();
         Assert.Equal(heard, _fixture.Snapshots);
-        AssertIs(image);
+        AssertImageEquals(image);
         Assert.Equal(damaged, _fixture.Disk.AllFiles.Count(file => file.EndsWith(SnapshotFolder.DamagedSuffix, StringComparison.Ordinal)));
         await _fixture.StopAsync();
         _fixture.Start();
-        AssertIs(image);
+        AssertImageEquals(image);
         await _fixture.StopAsync();
     }
 
@@ -69,7 +69,7 @@ public sealed class MetadataLogSnapshotTests
         await _fixture.CrashAsync(new Random(1));
         _fixture.Disk.CorruptByte(LogFiles.Path(MetadataLogFixture.Folder, 0, ".log"), 80);
         _fixture.Start();
-        AssertIs(image);
+        AssertImageEquals(image);
         Assert.Equal((2L, 2L, epoch + 1), (_fixture.Log.StartOffset, _fixture.Log.EndOffset, _fixture.Epoch));
         await _fixture.CommitAsync(Images.Broker(3));
         await _fixture.StopAsync();
@@ -101,7 +101,7 @@ public sealed class MetadataLogSnapshotTests
             _fixture.Disk.AllFiles.Where(file => file.EndsWith(".log", StringComparison.Ordinal)));
         _fixture.Start();
         Assert.Equal([true, false], _fixture.Snapshots);
-        AssertIs(image);
+        AssertImageEquals(image);
         await _fixture.StopAsync();
     }
 
@@ -232,7 +232,7 @@ public sealed class MetadataLogSnapshotTests
         _fixture.Log.WriteSnapshot(_fixture.Image);
     }
 
-    private void AssertIs(MetadataImage image)
+    private void AssertImageEquals(MetadataImage image)
     {
         Assert.Equal(image.Describe(), _fixture.Image.Describe());
         Assert.Equal((image.Offset, image.Epoch), (_fixture.Image.Offset, _fixture.Image.Epoch));

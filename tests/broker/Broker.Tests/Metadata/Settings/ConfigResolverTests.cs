@@ -13,18 +13,18 @@ public sealed class ConfigResolverTests
     {
         var configs = new ConfigResolver(new StaticSettings([new("log.retention.hours", "2")]), brokerId: 1);
         var image = MetadataImage.Empty;
-        Assert.Equal(("7200000", ConfigSource.StaticBroker), Value(configs, image));
+        Assert.Equal(("7200000", ConfigSource.StaticBroker), ResolveRetention(configs, image));
         image = image.Apply(Images.Config(ConfigResource.AllBrokers, "log.retention.minutes", "3"));
-        Assert.Equal(("180000", ConfigSource.DynamicDefaultBroker), Value(configs, image));
+        Assert.Equal(("180000", ConfigSource.DynamicDefaultBroker), ResolveRetention(configs, image));
         image = image.Apply(Images.Config(ConfigResource.Broker(1), "log.retention.minutes", "4"));
-        Assert.Equal(("240000", ConfigSource.DynamicBroker), Value(configs, image));
+        Assert.Equal(("240000", ConfigSource.DynamicBroker), ResolveRetention(configs, image));
         image = image.Apply(Images.Config(ConfigResource.Broker(2), "log.retention.ms", "9"));
-        Assert.Equal(("240000", ConfigSource.DynamicBroker), Value(configs, image));
+        Assert.Equal(("240000", ConfigSource.DynamicBroker), ResolveRetention(configs, image));
         image = image.Apply(Images.Config(ConfigResource.AllBrokers, "log.retention.ms", "5"));
         // Of several names for one thing the finest unit wins, whatever layer it is set in.
-        Assert.Equal(("5", ConfigSource.DynamicDefaultBroker), Value(configs, image));
+        Assert.Equal(("5", ConfigSource.DynamicDefaultBroker), ResolveRetention(configs, image));
         image = image.Apply(Images.Config(ConfigResource.Topic("orders"), "retention.ms", "6"));
-        Assert.Equal(("6", ConfigSource.Topic), Value(configs, image));
+        Assert.Equal(("6", ConfigSource.Topic), ResolveRetention(configs, image));
         Assert.Equal(
             [
                 new("retention.ms", "6", ConfigSource.Topic),
@@ -42,7 +42,7 @@ public sealed class ConfigResolverTests
     public void Without_any_layer_the_default_holds()
     {
         var configs = new ConfigResolver(StaticSettings.Defaults, 1);
-        Assert.Equal(("604800000", ConfigSource.Default), Value(configs, MetadataImage.Empty));
+        Assert.Equal(("604800000", ConfigSource.Default), ResolveRetention(configs, MetadataImage.Empty));
         foreach (var setting in SettingTable.Topic.All)
         {
             Assert.Equal(setting.Default, configs.TopicValue(MetadataImage.Empty, "orders", setting.Name));
@@ -70,7 +70,7 @@ public sealed class ConfigResolverTests
         Assert.Equal("20", new ConfigResolver(StaticSettings.Defaults, 2).BrokerValue(image, "max.connections"));
     }
 
-    private static (string? Value, ConfigSource Source) Value(ConfigResolver configs, MetadataImage image)
+    private static (string? Value, ConfigSource Source) ResolveRetention(ConfigResolver configs, MetadataImage image)
     {
         var resolved = configs.Topic(image, "orders", Retention);
         return (resolved.Value, resolved.Source);

@@ -9,8 +9,8 @@ namespace Milena.Broker.Tests.Metadata.Settings;
 /// </summary>
 public sealed class SettingEffectTests
 {
-    private static readonly ILookup<string, string> Sources = Read("src/broker", "src/foundation");
-    private static readonly ILookup<string, string> Tests = Read("tests/broker", "tests/cluster");
+    private static readonly ILookup<string, string> Sources = ReadSourceFiles("src/broker", "src/foundation");
+    private static readonly ILookup<string, string> Tests = ReadSourceFiles("tests/broker", "tests/cluster");
 
     private static readonly string[][] Effects = [.. File.ReadLines(Checkout.InProject("Broker.Tests", "Metadata/Settings/SettingEffects.table"))
         .Where(line => !line.StartsWith('#'))
@@ -59,7 +59,7 @@ public sealed class SettingEffectTests
     private static IEnumerable<string> Qualified(string kind, SettingTable table) => table.All.Select(setting => $"{kind} {setting.Name}");
 
     /// <summary>The texts of all source files, by file name.</summary>
-    private static ILookup<string, string> Read(params string[] folders) => folders
+    private static ILookup<string, string> ReadSourceFiles(params string[] folders) => folders
         .SelectMany(folder => Directory.EnumerateFiles(Checkout.PathOf(folder), "*.cs", SearchOption.AllDirectories))
         .Where(file => !file.Contains($"{Path.DirectorySeparatorChar}obj{Path.DirectorySeparatorChar}", StringComparison.Ordinal))
         .ToLookup(file => Path.GetFileName(file), File.ReadAllText);

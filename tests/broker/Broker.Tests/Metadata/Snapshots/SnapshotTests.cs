@@ -56,7 +56,7 @@ public sealed class SnapshotTests
     public void An_empty_image_is_a_header_and_a_footer()
     {
         _snapshots.Write(Id, 5, ImageRecords.Of(MetadataImage.Empty));
-        var batches = Batches(_disk.Content(PathOf(Id)));
+        var batches = ReadBatchHeaders(_disk.Content(PathOf(Id)));
         Assert.Equal([0L, 1L], batches.Select(batch => batch.BaseOffset));
         Assert.All(batches, batch => Assert.True(batch.IsControl && batch.LeaderEpoch == 7));
         Assert.True(_snapshots.TryRead(Id, out var snapshot, out _));
@@ -67,7 +67,7 @@ public sealed class SnapshotTests
     public void A_large_image_is_cut_into_batches_whose_offsets_have_no_holes()
     {
         _snapshots.Write(Id, 5, ImageRecords.Of(Large()));
-        var batches = Batches(_disk.Content(PathOf(Id)));
+        var batches = ReadBatchHeaders(_disk.Content(PathOf(Id)));
         Assert.True(batches.Count > 4, $"{batches.Count} batches");
         Assert.True(batches.All(batch => batch.SizeInBytes < SnapshotBatches.BatchBytes + 1000));
         Assert.Equal(batches.Skip(1).Select(batch => batch.BaseOffset), batches.SkipLast(1).Select(batch => batch.NextOffset));
@@ -120,8 +120,8 @@ public sealed class SnapshotTests
     {
         _snapshots.Write(Id, 5, [new NoOpRecord()]);
         var bytes = _disk.Content(PathOf(Id));
-        var start = Batches(bytes)[0].SizeInBytes;
-        var batch = bytes.AsSpan(start, Batches(bytes)[1].SizeInBytes);
+        var start = ReadBatchHeaders(bytes)[0].SizeInBytes;
+        var batch = bytes.AsSpan(start, ReadBatchHeaders(bytes)[1].SizeInBytes);
         // The record's value is 1, 20, 0, 0 and then the count of its headers: frame version, type, version, no tagged fields.
         batch[^4] = 99;
         RecordBatchHeader.SetCrc(batch);
@@ -151,7 +151,7 @@ public sealed class SnapshotTests
         Assert.Equal("three", snapshot.Voters.Voters[0].Endpoints[0].Host);
         Assert.Single(snapshot.Records);
         // Header, version and voters are one batch, then come the records and the footer.
-        Assert.Equal([0L, 3, 4], Batches(_disk.Content(PathOf(Id))).Select(batch => batch.BaseOffset));
+        Assert.Equal([0L, 3, 4], ReadBatchHeaders(_disk.Content(PathOf(Id))).Select(batch => batch.BaseOffset));
     }
 
     [Fact]
@@ -226,7 +226,7 @@ public sealed class SnapshotTests
         return Images.Of([.. records]);
     }
 
-    private static List<RecordBatchHeader> Batches(ReadOnlySpan<byte> bytes)
+    private static List<RecordBatchHeader> ReadBatchHeaders(ReadOnlySpan<byte> bytes)
     {
         var found = new List<RecordBatchHeader>();
         while (!bytes.IsEmpty)

@@ -15,7 +15,7 @@ internal sealed class NodeOutput : ILogger
     public Recorded<string> Lines { get; } = [];
 
     /// <summary>Takes up what the actors of a system log as warnings and errors.</summary>
-    public void Hear(ActorSystem system)
+    public void SubscribeTo(ActorSystem system)
     {
         var ear = system.ActorOf(Props.Create(() => new Ear(this)), "ear");
         system.EventStream.Subscribe(ear, typeof(Warning));

@@ -21,8 +21,8 @@ internal sealed class Observations
     public void Watch(TestNode node) => node.Host.Directory.LeadershipChanged += replica =>
     {
         var leadership = replica.Leadership;
-        var acknowledged = Of(_acknowledged, replica.TopicPartition);
-        var consumed = Of(_consumed, replica.TopicPartition);
+        var acknowledged = GetPartitionRecords(_acknowledged, replica.TopicPartition);
+        var consumed = GetPartitionRecords(_consumed, replica.TopicPartition);
         // A broker that learns late of a past leadership need not hold the records that were acknowledged since.
         if (leadership.IsLeader && node.LastElected(replica.TopicPartition) == leadership.Epoch)
         {
@@ -35,7 +35,7 @@ internal sealed class Observations
     {
         for (var i = 0; outcome.Error == ErrorCode.None && i < ids.Count; i++)
         {
-            Note(_acknowledged, partition, outcome.BaseOffset + i, ids[i], "acknowledged");
+            RecordObservation(_acknowledged, partition, outcome.BaseOffset + i, ids[i], "acknowledged");
         }
     }
 
@@ -83,7 +83,7 @@ internal sealed class Observations
 
         foreach (var (offset, id) in Decode(bytes).Where(record => record.Offset < data.HighWatermark))
         {
-            Note(_consumed, partition, offset, id, "consumed");
+            RecordObservation(_consumed, partition, offset, id, "consumed");
         }
     }
 
@@ -105,7 +105,7 @@ internal sealed class Observations
     }
 
     public void CheckAcknowledged(Replica replica, string who) =>
-        Check(replica, Of(_acknowledged, replica.TopicPartition), Of(_consumed, replica.TopicPartition), who);
+        Check(replica, GetPartitionRecords(_acknowledged, replica.TopicPartition), GetPartitionRecords(_consumed, replica.TopicPartition), who);
 
     private void Check(Replica replica, List<(long Offset, long Id)> acknowledged, List<(long Offset, long Id)> consumed, string who)
     {
@@ -140,7 +140,7 @@ internal sealed class Observations
         return builder.Build();
     }
 
-    private static List<(long Offset, long Id)> Of(
+    private static List<(long Offset, long Id)> GetPartitionRecords(
         ConcurrentDictionary<(TopicPartition Partition, long Offset), long> seen, TopicPartition partition) =>
         [.. seen.Where(pair => pair.Key.Partition == partition).Select(pair => (pair.Key.Offset, pair.Value))];
 
@@ -161,7 +161,7 @@ internal sealed class Observations
         return records;
     }
 
-    private void Note(ConcurrentDictionary<(TopicPartition, long), long> seen, TopicPartition partition, long offset, long id, string how)
+    private void RecordObservation(ConcurrentDictionary<(TopicPartition, long), long> seen, TopicPartition partition, long offset, long id, string how)
     {
         var earlier = seen.GetOrAdd((partition, offset), id);
         if (earlier != id)

@@ -14,7 +14,7 @@ internal sealed class TestController
     private const string ClusterId = "cluster";
 
     private readonly Lock _gate = new();
-    private readonly MetadataStore _own = new();
+    private readonly MetadataStore _store = new();
     private readonly List<IMessage[]> _log = [];
     private readonly Dictionary<int, Listener> _listeners = [];
     private readonly TestSignal _changes = new();
@@ -38,7 +38,7 @@ internal sealed class TestController
         public bool IsHeld { get; set; }
     }
 
-    public MetadataImage Image => _own.Current;
+    public MetadataImage Image => _store.Current;
 
     /// <summary>Completes when a decision is committed and the brokers that are not held have applied it, or when one is released.</summary>
     public Task NextChange() => _changes.Next();
@@ -83,7 +83,7 @@ internal sealed class TestController
     public void DeleteTopic(string name) => Commit([new RemoveTopicRecord { TopicId = Image.FindTopic(name)!.Id }]);
 
     public void Reassign(TopicPartition partition, int[] replicas) =>
-        Commit([new PartitionChangeRecord { TopicId = IdOf(partition), PartitionId = partition.Partition, Replicas = [.. replicas] }]);
+        Commit([new PartitionChangeRecord { TopicId = GetTopicId(partition), PartitionId = partition.Partition, Replicas = [.. replicas] }]);
 
     /// <summary>What <c>kafka-reassign-partitions</c> asks for: the old replicas go when the new ones are in sync.</summary>
     public void BeginReassignment(TopicPartition partition, int[] replicas) => Decide<AlterPartitionReassignmentsResponse>(
@@ -135,16 +135,16 @@ internal sealed class TestController
     }
 
     /// <summary>A broker is not heard of any more.</summary>
-    public void Fence(int broker) => Beat(broker, beat => beat.WantFence = true);
+    public void Fence(int broker) => SendHeartbeat(broker, beat => beat.WantFence = true);
 
-    public void Unfence(int broker) => Beat(broker, beat => beat.CurrentMetadataOffset = long.MaxValue);
+    public void Unfence(int broker) => SendHeartbeat(broker, beat => beat.CurrentMetadataOffset = long.MaxValue);
 
     /// <summary>Makes a member of the ISR the leader; the one that leads already leads again, in a new epoch.</summary>
     public void Elect(TopicPartition partition, int leader, bool unclean = false)
     {
         lock (_gate)
         {
-            Commit([Change(IdOf(partition), partition.Partition, leader, unclean ? [leader] : null)]);
+            Commit([CreatePartitionChange(GetTopicId(partition), partition.Partition, leader, unclean ? [leader] : null)]);
         }
     }
 
@@ -192,9 +192,9 @@ internal sealed class TestController
         context => AssignReplicasToDirsDecision.Decide(Image, request, context));
 
     public BrokerHeartbeatResponse DirectoriesFailed(int broker, IReadOnlyList<Guid> offline) =>
-        Beat(broker, beat => beat.OfflineLogDirs = [.. offline]);
+        SendHeartbeat(broker, beat => beat.OfflineLogDirs = [.. offline]);
 
-    private BrokerHeartbeatResponse Beat(int broker, Action<BrokerHeartbeatRequest> configure) => Decide<BrokerHeartbeatResponse>(context =>
+    private BrokerHeartbeatResponse SendHeartbeat(int broker, Action<BrokerHeartbeatRequest> configure) => Decide<BrokerHeartbeatResponse>(context =>
     {
         var beat = new BrokerHeartbeatRequest { BrokerId = broker, BrokerEpoch = Image.Brokers[broker].Epoch };
         configure(beat);
@@ -211,7 +211,7 @@ internal sealed class TestController
         }
     }
 
-    private static PartitionChangeRecord Change(Guid topicId, int index, int? leader = null, ImmutableArray<int>? isr = null)
+    private static PartitionChangeRecord CreatePartitionChange(Guid topicId, int index, int? leader = null, ImmutableArray<int>? isr = null)
     {
         var record = new PartitionChangeRecord { TopicId = topicId, PartitionId = index };
         if (leader is { } elected)
@@ -227,7 +227,7 @@ internal sealed class TestController
         return record;
     }
 
-    private Guid IdOf(TopicPartition partition) => Image.FindTopic(partition.Topic)!.Id;
+    private Guid GetTopicId(TopicPartition partition) => Image.FindTopic(partition.Topic)!.Id;
 
     private void Commit(IMessage[] records)
     {
@@ -238,7 +238,7 @@ internal sealed class TestController
                 return;
             }
 
-            _own.Apply(records, _log.Count, epoch: 1, isSnapshot: false);
+            _store.Apply(records, _log.Count, epoch: 1, isSnapshot: false);
             _log.Add(records);
             NotifyListeners();
         }

@@ -104,7 +104,7 @@ internal sealed class TestNetwork(Random random)
         _cutNow = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 
-    private (IRequestDispatcher Node, Task Cut) Reach(int from, int to)
+    private (IRequestDispatcher Node, Task Cut) GetReachableNode(int from, int to)
     {
         lock (_gate)
         {
@@ -121,7 +121,7 @@ internal sealed class TestNetwork(Random random)
     {
         public Task<ILeaderConnection> ConnectAsync(int leader, BrokerEndPoint endPoint, TimeSpan timeout, CancellationToken cancellation)
         {
-            network.Reach(node, leader);
+            network.GetReachableNode(node, leader);
             return Task.FromResult<ILeaderConnection>(new Connection(network, node, leader, new CancellationTokenSource()));
         }
     }
@@ -138,7 +138,7 @@ internal sealed class TestNetwork(Random random)
         {
             ObjectDisposedException.ThrowIf(closed.IsCancellationRequested, this);
             var bytes = Encode(request, VersionOf(key));
-            var (_, cut) = network.Reach(from, to);
+            var (_, cut) = network.GetReachableNode(from, to);
             var result = DeliverAsync(key, bytes);
             var first = await Task.WhenAny(result, cut).WaitAsync(timeout, cancellation);
             if (network.IsCut(from, to) || (first == cut && !result.IsCompleted))

@@ -80,7 +80,7 @@ internal sealed class TestNode : IAsyncDisposable
         _directories.Failed += (_, _) =>
             _ = Task.Run(() => controller.DirectoriesFailed(id, [.. _directories.Offline.Select(directory => directory.Identity.DirectoryId)]));
         _system = ActorSystem.Create($"node-{id}", Akka);
-        NodeOutput.Hear(_system);
+        NodeOutput.SubscribeTo(_system);
         ReplicaHostExtension.Install(_system, Host);
         Context = new BrokerContext(id, "cluster", settings, configs, Metadata, new ControllerClient(), Host, time, NullLoggerFactory.Instance);
         Dispatcher = new RequestDispatcher(

@@ -38,7 +38,7 @@ internal sealed class EligibleLeadersRun
         {
             _heard[broker.Id] = 0;
             Register(broker);
-            Beat(broker, new());
+            SendHeartbeat(broker, new());
         }
 
         Commit([
@@ -49,7 +49,7 @@ internal sealed class EligibleLeadersRun
                 Directories = [Guid.Empty, Guid.Empty, Guid.Empty]
             },
         ]);
-        Configure("2");
+        SetMinInSync("2");
     }
 
     public PartitionRegistration Partition => Image.FindTopic(Topic)!.Partitions[0];
@@ -78,28 +78,28 @@ internal sealed class EligibleLeadersRun
                 Fetch(broker);
                 break;
             case < 46:
-                Hear(broker, _random.Next(1, 8));
+                DeliverMetadata(broker, _random.Next(1, 8));
                 break;
             case < 50:
-                Propose(leader);
+                ProposeIsr(leader);
                 break;
             case < 54:
-                Decide();
+                DecideNextProposal();
                 break;
             case < 57:
-                Respond();
+                DeliverIsrResponse();
                 break;
             case 57:
-                Do($"{broker.Id} is fenced", () => Beat(broker, new() { WantFence = true }));
+                RunStep($"{broker.Id} is fenced", () => SendHeartbeat(broker, new() { WantFence = true }));
                 break;
             case < 69:
-                Return(broker);
+                RegisterOrUnfence(broker);
                 break;
             case 69:
                 Stop(broker);
                 break;
             case 70:
-                Configure(_random.Next(1, 4).ToString(CultureInfo.InvariantCulture));
+                SetMinInSync(_random.Next(1, 4).ToString(CultureInfo.InvariantCulture));
                 break;
             default:
                 Reassign();
@@ -111,7 +111,7 @@ internal sealed class EligibleLeadersRun
     {
         foreach (var leader in Running.Where(broker => broker.Leader?.LeaderEpoch >= _uncleanEpoch))
         {
-            var shared = ModelBroker.Shared(_committed, leader.Log);
+            var shared = ModelBroker.CountCommonPrefix(_committed, leader.Log);
             if (shared < Math.Min(_committed.Count, leader.HighWatermark))
             {
                 Assert.Fail($"{when}: {leader.Id} leads and shows other records than were committed, after\n{Story}");
@@ -124,7 +124,7 @@ internal sealed class EligibleLeadersRun
 
         foreach (var member in Partition.Isr.Union(Partition.EligibleLeaderReplicas).Select(id => _brokers[id]).Where(broker => !broker.MayLack))
         {
-            if (ModelBroker.Shared(_committed, member.Log) != _committed.Count)
+            if (ModelBroker.CountCommonPrefix(_committed, member.Log) != _committed.Count)
             {
                 Assert.Fail(
                     $"{when}: {member.Id} lacks some of {_committed.Count} committed records, with {member.Log.Count} of its own, after\n{Story}");
@@ -137,7 +137,7 @@ internal sealed class EligibleLeadersRun
 
     private string Story => string.Join('\n', _done.TakeLast(40));
 
-    private void Do(string what, Action action)
+    private void RunStep(string what, Action action)
     {
         var before = Partition;
         action();
@@ -166,7 +166,7 @@ internal sealed class EligibleLeadersRun
 
     private void Fetch(ModelBroker follower)
     {
-        if (!follower.IsRunning || !follower.IsRegistered || Find(follower.Known) is not { } known)
+        if (!follower.IsRunning || !follower.IsRegistered || FindPartition(follower.Known) is not { } known)
         {
             return;
         }
@@ -181,23 +181,23 @@ internal sealed class EligibleLeadersRun
             && known.Replicas.Contains(follower.Id)
             && from.Known.Brokers.GetValueOrDefault(follower.Id)?.Epoch == follower.BrokerEpoch)
         {
-            Do($"{follower.Id} fetches from {from.Id}", () => follower.Fetch(from, _random.Next(4), _nowMs));
+            RunStep($"{follower.Id} fetches from {from.Id}", () => follower.Fetch(from, _random.Next(4), _nowMs));
         }
     }
 
-    private void Hear(ModelBroker broker, int images)
+    private void DeliverMetadata(ModelBroker broker, int images)
     {
         for (; broker.IsRunning && images > 0 && _heard[broker.Id] < _history.Count - 1; images--)
         {
             var image = _history[++_heard[broker.Id]];
-            if (Find(image) is { } partition)
+            if (FindPartition(image) is { } partition)
             {
-                Do($"{broker.Id} hears of {_heard[broker.Id]}", () => broker.Hear(image, partition, MinInSyncOf(image), _nowMs));
+                RunStep($"{broker.Id} hears of {_heard[broker.Id]}", () => broker.ApplyMetadata(image, partition, GetMinInSync(image), _nowMs));
             }
         }
     }
 
-    private void Propose(ModelBroker broker)
+    private void ProposeIsr(ModelBroker broker)
     {
         if (broker.Leader?.Propose(_nowMs) is { } proposal)
         {
@@ -206,7 +206,7 @@ internal sealed class EligibleLeadersRun
         }
     }
 
-    private void Decide()
+    private void DecideNextProposal()
     {
         if (!_proposals.TryDequeue(out var pending))
         {
@@ -228,7 +228,7 @@ internal sealed class EligibleLeadersRun
                 ],
             }] }],
         };
-        Do($"{pending.Leader.Id} asks for {string.Join(',', pending.Proposal.Isr.Select(member => member.BrokerId))}", () =>
+        RunStep($"{pending.Leader.Id} asks for {string.Join(',', pending.Proposal.Isr.Select(member => member.BrokerId))}", () =>
         {
             var decision = AlterPartitionDecision.Decide(Image, request, _context);
             Commit(decision.Records);
@@ -244,7 +244,7 @@ internal sealed class EligibleLeadersRun
     }
 
     /// <summary>A response may come before the replica hears of the metadata that it speaks of, though the broker has it.</summary>
-    private void Respond()
+    private void DeliverIsrResponse()
     {
         if (_responses.Count == 0)
         {
@@ -255,16 +255,16 @@ internal sealed class EligibleLeadersRun
         _responses.RemoveAll(entry => ReferenceEquals(entry.Proposal, proposal));
         if (broker.Leader is { } leader)
         {
-            Do($"{broker.Id} is answered {response.Error}", () =>
+            RunStep($"{broker.Id} is answered {response.Error}", () =>
             {
-                leader.RaiseMinInSyncReplicas(MinInSyncOf(_history[_random.Next(Math.Max(heard, _heard[broker.Id]), _history.Count)]));
+                leader.RaiseMinInSyncReplicas(GetMinInSync(_history[_random.Next(Math.Max(heard, _heard[broker.Id]), _history.Count)]));
                 leader.OnResponse(proposal, response, _nowMs);
                 broker.LearnHighWatermark();
             });
         }
     }
 
-    private void Return(ModelBroker broker)
+    private void RegisterOrUnfence(ModelBroker broker)
     {
         var stoppedBroker = _brokers.Values.FirstOrDefault(candidate => !candidate.IsRunning);
         if (stoppedBroker is not null && _random.Next(2) == 0)
@@ -274,11 +274,11 @@ internal sealed class EligibleLeadersRun
 
         if (!broker.IsRunning)
         {
-            Do($"{broker.Id} registers, after {broker.CleanEpoch}", () => Register(broker));
+            RunStep($"{broker.Id} registers, after {broker.CleanEpoch}", () => Register(broker));
         }
         else
         {
-            Do($"{broker.Id} comes", () => Beat(broker, new()));
+            RunStep($"{broker.Id} comes", () => SendHeartbeat(broker, new()));
         }
     }
 
@@ -292,7 +292,7 @@ internal sealed class EligibleLeadersRun
         var isClean = _random.Next(2) == 0;
         if (isClean && _random.Next(3) > 0)
         {
-            Do($"{broker.Id} leaves", () => Beat(broker, new() { WantShutDown = true }));
+            RunStep($"{broker.Id} leaves", () => SendHeartbeat(broker, new() { WantShutDown = true }));
         }
 
         broker.Stop(isClean);
@@ -333,7 +333,7 @@ internal sealed class EligibleLeadersRun
         Commit(decision.Records);
     }
 
-    private void Beat(ModelBroker broker, BrokerHeartbeatRequest request)
+    private void SendHeartbeat(ModelBroker broker, BrokerHeartbeatRequest request)
     {
         request.BrokerId = broker.Id;
         request.BrokerEpoch = broker.BrokerEpoch;
@@ -341,7 +341,7 @@ internal sealed class EligibleLeadersRun
         Commit(BrokerHeartbeatDecision.Decide(Image, request, _context).Records);
     }
 
-    private void Configure(string minInSync) => Do($"{minInSync} have to be in sync", () =>
+    private void SetMinInSync(string minInSync) => RunStep($"{minInSync} have to be in sync", () =>
     {
         var resource = _random.Next(3) == 0 ? ConfigResource.AllBrokers : ConfigResource.Topic(Topic);
         var request = new IncrementalAlterConfigsRequest
@@ -357,7 +357,7 @@ internal sealed class EligibleLeadersRun
     private void Reassign()
     {
         List<int>? target = _random.Next(5) == 0 ? null : [.. Enumerable.Range(1, 4).OrderBy(_ => _random.Next()).Take(_random.Next(1, 5))];
-        Do($"moved to {(target is null ? "where it was" : string.Join(',', target))}", () => Commit(AlterPartitionReassignmentsDecision.Decide(
+        RunStep($"moved to {(target is null ? "where it was" : string.Join(',', target))}", () => Commit(AlterPartitionReassignmentsDecision.Decide(
             Image, new() { Topics = [new() { Name = Topic, Partitions = [new() { Replicas = target }] }] }, _context).Records));
     }
 
@@ -368,7 +368,7 @@ internal sealed class EligibleLeadersRun
             return;
         }
 
-        var previous = Find(Image);
+        var previous = FindPartition(Image);
         var delta = new MetadataDelta(Image);
         foreach (var record in records)
         {
@@ -378,11 +378,11 @@ internal sealed class EligibleLeadersRun
         _history.Add(delta.Apply(_history.Count, epoch: 1));
         if (previous is not null && Partition.Leader != previous.Leader && Partition.Leader != PartitionRegistration.NoLeader)
         {
-            Elected(previous);
+            RecordElection(previous);
         }
     }
 
-    private void Elected(PartitionRegistration previous)
+    private void RecordElection(PartitionRegistration previous)
     {
         if (previous.EligibleLeaderReplicas.Contains(Partition.Leader))
         {
@@ -391,13 +391,13 @@ internal sealed class EligibleLeadersRun
         else if (!previous.Isr.Contains(Partition.Leader))
         {
             // An unclean election: committed records that the new leader lacks are lost.
-            var shared = ModelBroker.Shared(_committed, _brokers[Partition.Leader].Log);
+            var shared = ModelBroker.CountCommonPrefix(_committed, _brokers[Partition.Leader].Log);
             _committed.RemoveRange(shared, _committed.Count - shared);
             _uncleanEpoch = Partition.LeaderEpoch;
         }
     }
 
-    private int MinInSyncOf(MetadataImage image) => int.Parse(_configs.TopicValue(image, Topic, MinInSync)!, CultureInfo.InvariantCulture);
+    private int GetMinInSync(MetadataImage image) => int.Parse(_configs.TopicValue(image, Topic, MinInSync)!, CultureInfo.InvariantCulture);
 
-    private static PartitionRegistration? Find(MetadataImage image) => image.FindTopic(Topic)?.Partitions[0];
+    private static PartitionRegistration? FindPartition(MetadataImage image) => image.FindTopic(Topic)?.Partitions[0];
 }

@@ -43,7 +43,7 @@ internal sealed class ModelBroker(int id)
         MayLack = MayLack || !isClean;
     }
 
-    public void Hear(MetadataImage image, PartitionRegistration partition, int minInSync, long nowMs)
+    public void ApplyMetadata(MetadataImage image, PartitionRegistration partition, int minInSync, long nowMs)
     {
         Known = image;
         if (!partition.Replicas.Contains(id))
@@ -75,7 +75,7 @@ internal sealed class ModelBroker(int id)
     /// <summary>Truncates to the prefix shared with the leader, and then copies some records.</summary>
     public void Fetch(ModelBroker from, int records, long nowMs)
     {
-        var shared = Shared(Log, from.Log);
+        var shared = CountCommonPrefix(Log, from.Log);
         Log.RemoveRange(shared, Log.Count - shared);
         from.Leader!.Fetched(id, BrokerEpoch, Log.Count, nowMs);
         from.LearnHighWatermark();
@@ -83,7 +83,7 @@ internal sealed class ModelBroker(int id)
         HighWatermark = Math.Min(from.HighWatermark, Log.Count);
     }
 
-    public static int Shared(List<(int, int)> log, List<(int, int)> other)
+    public static int CountCommonPrefix(List<(int, int)> log, List<(int, int)> other)
     {
         var shared = 0;
         while (shared < log.Count && shared < other.Count && log[shared] == other[shared])

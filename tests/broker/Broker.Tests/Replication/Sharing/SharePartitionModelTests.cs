@@ -60,7 +60,7 @@ public sealed class SharePartitionModelTests
         {
             if (!_isBorn)
             {
-                Lead();
+                ChangeLeader();
             }
 
             _nowMs += random.Next(60);
@@ -73,7 +73,7 @@ public sealed class SharePartitionModelTests
                     Fetch($"member-{random.Next(Members)}", random.Next(1, 30));
                     break;
                 case < 85:
-                    Respond($"member-{random.Next(Members)}");
+                    AcknowledgeRandomRange($"member-{random.Next(Members)}");
                     break;
                 case < 90:
                     Leave($"member-{random.Next(Members)}");
@@ -86,12 +86,12 @@ public sealed class SharePartitionModelTests
                     _partition.LogStartMoved(_logStart);
                     break;
                 default:
-                    Lead();
+                    ChangeLeader();
                     break;
             }
 
-            Write();
-            Check();
+            PersistState();
+            CheckInvariants();
         }
 
         /// <summary>In the end every record has been accepted, or given up for a reason.</summary>
@@ -102,7 +102,7 @@ public sealed class SharePartitionModelTests
                 Assert.True(round < 10_000, $"Records from {_partition.StartOffset} on are never delivered.");
                 _nowMs += 2_000;
                 _partition.Expire(_nowMs);
-                Forget(hand => hand.UntilMs <= _nowMs);
+                RemoveLocks(hand => hand.UntilMs <= _nowMs);
                 foreach (var range in Fetch("member-0", 50))
                 {
                     Assert.Equal(
@@ -110,8 +110,8 @@ public sealed class SharePartitionModelTests
                     Accept(range.First, range.Last);
                 }
 
-                Write();
-                Check();
+                PersistState();
+                CheckInvariants();
             }
 
             foreach (var offset in _log.Where(batch => batch.HasRecords).SelectMany(batch => Offsets(batch.First, batch.Last)))
@@ -175,7 +175,7 @@ public sealed class SharePartitionModelTests
             return taken;
         }
 
-        private void Respond(string member)
+        private void AcknowledgeRandomRange(string member)
         {
             var acquired = _partition.Flight.Where(range => range.State == DeliveryState.Acquired && range.Member == member).ToList();
             if (acquired.Count == 0)
@@ -224,10 +224,10 @@ public sealed class SharePartitionModelTests
         private void Leave(string member)
         {
             _partition.Release(member, _nowMs);
-            Forget(hand => hand.Member == member);
+            RemoveLocks(hand => hand.Member == member);
         }
 
-        private void Forget(Func<(string Member, long UntilMs), bool> isOver)
+        private void RemoveLocks(Func<(string Member, long UntilMs), bool> isOver)
         {
             foreach (var offset in _hands.Where(hand => isOver(hand.Value)).Select(hand => hand.Key).ToList())
             {
@@ -236,7 +236,7 @@ public sealed class SharePartitionModelTests
         }
 
         /// <summary>As the share coordinator does it, and a dead-letter topic that takes a step to respond, and often stops short.</summary>
-        private void Write()
+        private void PersistState()
         {
             if (_letters.Count > 0)
             {
@@ -254,7 +254,7 @@ public sealed class SharePartitionModelTests
         }
 
         /// <summary>Another broker leads: it knows what is written, and the consumers have to fetch again.</summary>
-        private void Lead()
+        private void ChangeLeader()
         {
             _isBorn = true;
             _partition = new SharePartition(_limits, _written.Start, _written.Batches);
@@ -263,7 +263,7 @@ public sealed class SharePartitionModelTests
             _letters = [];
         }
 
-        private void Check()
+        private void CheckInvariants()
         {
             var next = _partition.StartOffset;
             foreach (var range in _partition.Flight)

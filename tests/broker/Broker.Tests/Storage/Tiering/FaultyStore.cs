@@ -20,7 +20,7 @@ internal sealed class FaultyStore(Random random) : ITierStore
         using var copy = new MemoryStream();
         await content.CopyToAsync(copy, cancellation);
         var bytes = copy.ToArray();
-        switch (Fault(5))
+        switch (PickFault(5))
         {
             case 0:
                 throw new IOException("refused");
@@ -80,8 +80,8 @@ internal sealed class FaultyStore(Random random) : ITierStore
 
     private void FailSometimes()
     {
-        if (Fault(1) == 0) throw new IOException("no response");
+        if (PickFault(1) == 0) throw new IOException("no response");
     }
 
-    private int Fault(int kinds) => random.Next(10) < Faults ? random.Next(kinds) : -1;
+    private int PickFault(int kinds) => random.Next(10) < Faults ? random.Next(kinds) : -1;
 }

@@ -58,7 +58,7 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
         using var bucket = await server.CreateBucketAsync();
         await using var proxy = await Connectors.Tests.S3.FaultyStore.StartAsync(bucket.Url);
         proxy.Fault = (_, path) => path.Contains("partNumber=2", StringComparison.Ordinal) ? (500, "InternalError") : null;
-        using var store = StoreOf(bucket.Name, proxy.Url);
+        using var store = CreateStore(bucket.Name, proxy.Url);
         await Assert.ThrowsAsync<StoreException>(() => PutAsync(store, "a/large", new byte[Large]));
         Assert.Contains(proxy.Requests, request => request.Contains("partNumber=1", StringComparison.Ordinal));
         Assert.Empty(proxy.Unfinished);
@@ -82,7 +82,7 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
         await using var proxy = await Connectors.Tests.S3.FaultyStore.StartAsync(bucket.Url);
         var gate = new TaskCompletionSource();
         await CheckAsync(
-            StoreOf(bucket.Name, proxy.Url),
+            CreateStore(bucket.Name, proxy.Url),
             () =>
             {
                 proxy.Gate = failure == "is silent" ? gate.Task : proxy.Gate;
@@ -133,7 +133,7 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
 
     private static Task PutAsync(ITierStore store, string name, byte[] bytes) => store.PutAsync(name, new MemoryStream(bytes), default);
 
-    private static BucketTierStore StoreOf(string bucket, string url) => new(new S3Bucket(
+    private static BucketTierStore CreateStore(string bucket, string url) => new(new S3Bucket(
         new S3Settings
         {
             Bucket = bucket,
@@ -150,7 +150,7 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
     private async Task<BucketTierStore> OpenAsync()
     {
         using var bucket = await server.CreateBucketAsync();
-        return StoreOf(bucket.Name, bucket.Url);
+        return CreateStore(bucket.Name, bucket.Url);
     }
 
     private sealed class Lines : ILogger

@@ -107,7 +107,7 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
     {
         foreach (var topic in node.Topics(seed))
         {
-            var output = await SucceedAsync(node.Process, "consume", topic.Name, "--from", "earliest", "--output", "json", "--value-format", "text");
+            var output = await RunCommandAsync(node.Process, "consume", topic.Name, "--from", "earliest", "--output", "json", "--value-format", "text");
             var records = output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!)
                 .Select(json => StoredRecord.Of((int)json["partition"]!, (long)json["offset"]!, (string)json["key"]!, (string)json["value"]!));
             Assert.Equal(topic.Records(committed: false), StoredRecord.ByPartition(records));
@@ -131,7 +131,7 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
             "consume", topic.Name, "--from", "earliest", "--key", "none", "--server", server.Address);
         Assert.Equal((1, ""), (exitCode, output));
         Assert.Contains($"{topic.Name}-1", errors, StringComparison.Ordinal);
-        await using var database = Database(postgres);
+        await using var database = CreateDataSource(postgres);
         await using var columns = database.CreateCommand("SELECT count(*) FROM information_schema.columns WHERE column_name = 'v'");
         Assert.Equal(1L, await columns.ExecuteScalarAsync());
         await using var select = database.CreateCommand($"SELECT sum(length(v)) FROM topics.{topic.Name}");
@@ -152,7 +152,7 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
             RandomAccess.Write(file, "DAMAGE"u8, fileOffset: 70);
         }
 
-        await SucceedAsync(server, "config", "set", "group", "workers", "share.auto.offset.reset=earliest");
+        await RunCommandAsync(server, "config", "set", "group", "workers", "share.auto.offset.reset=earliest");
         await using var consumer = client.CreateShareConsumer<string, string>(["jobs"], "workers");
         var failure = await Assert.ThrowsAsync<ClientException>(async () => await consumer.NextBatchAsync(_timeout.Token));
         Assert.Equal(ErrorCode.CorruptMessage, failure.Code);
@@ -181,9 +181,9 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
     {
         var topics = node.Topics(seed);
         var folder = node.NewFolder();
-        await SucceedAsync(node.Process, "backup", folder, "--topics", $"s{seed}_*");
+        await RunCommandAsync(node.Process, "backup", folder, "--topics", $"s{seed}_*");
         using var target = node.StartNode();
-        await SucceedAsync(target, "restore", folder, "--set", "cleanup.policy=delete");
+        await RunCommandAsync(target, "restore", folder, "--set", "cleanup.policy=delete");
         await using var client = MilenaClient.Connect(target.Address);
         foreach (var topic in topics)
         {
@@ -201,7 +201,7 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
         var topics = node.Topics(seed);
         // The copy has other segments than its source, so its own cleaner would remove more.
         using var target = node.StartNode("--set", "log.cleaner.enable=false");
-        await SucceedAsync(target, "mirror", "start", "source", "--from", node.Process.Address, "--topics", $"s{seed}_.*");
+        await RunCommandAsync(target, "mirror", "start", "source", "--from", node.Process.Address, "--topics", $"s{seed}_.*");
         await using var client = MilenaClient.Connect(target.Address, new ClientOptions { AllowTopicCreation = false });
         foreach (var topic in topics)
         {
@@ -239,7 +239,7 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
     public async Task SQL_selects_counts_and_describes_everything(int seed)
     {
         var topics = node.Topics(seed);
-        await using var database = Database(node.Postgres);
+        await using var database = CreateDataSource(node.Postgres);
         var names = string.Join(", ", topics.Select(topic => $"'{topic.Name}'"));
         await using var columns = database.CreateCommand(
             $"SELECT count(*) FROM information_schema.columns WHERE column_name = 'v' AND table_name IN ({names})");
@@ -281,10 +281,10 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
         }
     }
 
-    private static NpgsqlDataSource Database(string address) =>
+    private static NpgsqlDataSource CreateDataSource(string address) =>
         NpgsqlDataSource.Create($"Host={address};Username=test;Timeout=180;Command Timeout=180");
 
-    private static async Task<string> SucceedAsync(NodeProcess server, params string[] arguments) =>
+    private static async Task<string> RunCommandAsync(NodeProcess server, params string[] arguments) =>
         (await NodeProcess.RunAsync([.. arguments, "--server", server.Address])).EnsureSuccess();
 
     private static async Task<List<StoredRecord>> ReadAsync(MilenaClient client, WrittenTopic topic, ConsumerOptions options)

@@ -39,10 +39,10 @@ public sealed class WireConsumer(WrittenTopic topic, int seed, bool committed, b
         {
             Assert.True(started.Elapsed < Wait.Timeout, $"{topic.Name} stalls at offsets {string.Join(", ", _offsets)}");
             _random.Shuffle(named);
-            var request = Request(named, sessionId, inSession ? epoch : -1);
+            var request = CreateFetchRequest(named, sessionId, inSession ? epoch : -1);
             var response = (FetchResponse)client.Ask(ApiKey.Fetch, version, request)!;
             Assert.Equal((ErrorCode.None, inSession), (response.ErrorCode, response.SessionId != 0));
-            var served = Take(response, Math.Min(request.MaxBytes, maxBytes), $"version {version}, fetch {epoch} of {request.MaxBytes} bytes");
+            var served = CheckAndConsumeResponse(response, Math.Min(request.MaxBytes, maxBytes), $"version {version}, fetch {epoch} of {request.MaxBytes} bytes");
             named = inSession ? served : all;
             sessionId = response.SessionId;
         }
@@ -50,7 +50,7 @@ public sealed class WireConsumer(WrittenTopic topic, int seed, bool committed, b
         return StoredRecord.ByPartition(_records);
     }
 
-    private FetchRequest Request(int[] partitions, int sessionId, int epoch)
+    private FetchRequest CreateFetchRequest(int[] partitions, int sessionId, int epoch)
     {
         foreach (var partition in partitions)
         {
@@ -85,7 +85,7 @@ public sealed class WireConsumer(WrittenTopic topic, int seed, bool committed, b
     };
 
     /// <returns>The partitions that had records.</returns>
-    private int[] Take(FetchResponse response, int maxBytes, string fetch)
+    private int[] CheckAndConsumeResponse(FetchResponse response, int maxBytes, string fetch)
     {
         var served = new List<int>();
         foreach (var data in response.Responses.SelectMany(part => part.Partitions))

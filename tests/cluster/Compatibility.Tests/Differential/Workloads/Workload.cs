@@ -104,7 +104,7 @@ public sealed class Workload
     {
         for (var partition = 0; partition < Partitions; partition++)
         {
-            _steps.Add(Sized(partition, Seed % 2 == 0 ? 900_000 : _random.Next(70_000, 900_000), records: 1));
+            _steps.Add(CreateBatchOfSize(partition, Seed % 2 == 0 ? 900_000 : _random.Next(70_000, 900_000), records: 1));
         }
     }
 
@@ -115,15 +115,15 @@ public sealed class Workload
         _random.Shuffle(sizes);
         foreach (var size in sizes)
         {
-            _steps.Add(Sized(0, size, records: _random.Next(1, 4)));
+            _steps.Add(CreateBatchOfSize(0, size, records: _random.Next(1, 4)));
         }
 
         // Each pair ends a byte before, at, or a byte after the end of a segment.
         foreach (var excess in (int[])[-1, 0, 1])
         {
             var first = _random.Next(SegmentBytes / 4, SegmentBytes / 2);
-            _steps.Add(Sized(1, first, records: 2));
-            _steps.Add(Sized(1, SegmentBytes - first + excess, records: 2));
+            _steps.Add(CreateBatchOfSize(1, first, records: 2));
+            _steps.Add(CreateBatchOfSize(1, SegmentBytes - first + excess, records: 2));
         }
     }
 
@@ -137,8 +137,8 @@ public sealed class Workload
             // Every third batch is large and uncompressed, so that each partition has several segments.
             var isLarge = i % 3 == 0;
             var append = isLarge
-                ? Sized(i % Partitions, _random.Next(200_000, 400_000), records: _random.Next(1, 6))
-                : Sized(_random.Next(Partitions), _random.Next(1000, 40_000), records: _random.Next(1, 12));
+                ? CreateBatchOfSize(i % Partitions, _random.Next(200_000, 400_000), records: _random.Next(1, 6))
+                : CreateBatchOfSize(_random.Next(Partitions), _random.Next(1000, 40_000), records: _random.Next(1, 12));
             _steps.Add(append with { Producer = producer, Codec = isLarge ? CompressionCodec.None : (CompressionCodec)_random.Next(5) });
             if (producer == NoProducer)
             {
@@ -158,7 +158,7 @@ public sealed class Workload
     }
 
     /// <summary>An uncompressed batch of this size. It may miss by a byte where a length needs a longer varint.</summary>
-    private Append Sized(int partition, int bytes, int records)
+    private Append CreateBatchOfSize(int partition, int bytes, int records)
     {
         var start = _random.Next(SegmentBytes / 2);
         string Value(int index, int length) => $$"""{"v":"{{_letters.AsSpan(start + index, length)}}"}""";

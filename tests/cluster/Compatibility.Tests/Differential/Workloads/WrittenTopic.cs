@@ -41,7 +41,7 @@ public sealed class WrittenTopic
             }
             else
             {
-                End((Workload.EndTransaction)step);
+                EndTransaction((Workload.EndTransaction)step);
             }
         }
 
@@ -86,7 +86,7 @@ public sealed class WrittenTopic
 
     private void Write(Workload.Append append)
     {
-        var producer = append.Producer == Workload.NoProducer ? null : Enlist(append);
+        var producer = append.Producer == Workload.NoProducer ? null : AddPartitionToTransaction(append);
         var batch = producer is null ? append.Build() : append.Build(producer.Id, producer.Epoch, producer.Sequences[append.Partition]);
         var response = _session.Prepare<ProduceResponse>(ApiKey.Produce, 11, new ProduceRequest
         {
@@ -112,11 +112,11 @@ public sealed class WrittenTopic
         producer?.Sequences[append.Partition] += append.Records.Length;
     }
 
-    private TransactionalProducer Enlist(Workload.Append append)
+    private TransactionalProducer AddPartitionToTransaction(Workload.Append append)
     {
         if (!_producers.TryGetValue(append.Producer, out var producer))
         {
-            producer = Initialize($"{Name}-{append.Producer}");
+            producer = InitializeProducer($"{Name}-{append.Producer}");
             _producers[append.Producer] = producer;
         }
 
@@ -132,7 +132,7 @@ public sealed class WrittenTopic
         return producer;
     }
 
-    private TransactionalProducer Initialize(string name)
+    private TransactionalProducer InitializeProducer(string name)
     {
         var response = new InitProducerIdResponse();
         Await($"{name} has a producer id", () =>
@@ -145,7 +145,7 @@ public sealed class WrittenTopic
         return new TransactionalProducer(name, response.ProducerId, response.ProducerEpoch, new int[Workload.Partitions], []);
     }
 
-    private void End(Workload.EndTransaction end)
+    private void EndTransaction(Workload.EndTransaction end)
     {
         var producer = _producers[end.Producer];
         var request = new EndTxnRequest

@@ -133,13 +133,13 @@ public sealed class HoconFileTests
         return [.. file.Flatten(file.Root)];
     }
 
-    private static IEnumerable<KeyValuePair<string, string>> ReadWithAkka(string text) => LeavesOf(ConfigurationFactory.ParseString(text).Root, "");
+    private static IEnumerable<KeyValuePair<string, string>> ReadWithAkka(string text) => FlattenAkkaValue(ConfigurationFactory.ParseString(text).Root, "");
 
-    private static IEnumerable<KeyValuePair<string, string>> LeavesOf(HoconValue value, string key)
+    private static IEnumerable<KeyValuePair<string, string>> FlattenAkkaValue(HoconValue value, string key)
     {
         if (value.IsObject())
         {
-            return value.GetObject().Items.SelectMany(item => LeavesOf(item.Value, $"{key}.{item.Key}"));
+            return value.GetObject().Items.SelectMany(item => FlattenAkkaValue(item.Value, $"{key}.{item.Key}"));
         }
 
         var text = value.IsArray() ? string.Join(',', value.GetStringList()) : value.GetString() ?? "";

@@ -16,7 +16,7 @@ public sealed class TypesafeComparisonTests
 
     /// <remarks>Milena also takes a plus as text and a carriage return as the end of a line. Typesafe drops text behind an array.</remarks>
     [SkippableFact]
-    public async Task Files_with_a_slip_are_read_and_refused_alike() => Assert.Empty(await DifferencesAsync(
+    public async Task Files_with_a_slip_are_read_and_refused_alike() => Assert.Empty(await FindDifferencesAsync(
         from seed in Enumerable.Range(0, 20_000)
         let random = new RandomHocon(seed)
         let text = random.Slip(random.Plain().Text).Text.Replace('+', '-').Replace('\r', '\n')
@@ -26,10 +26,10 @@ public sealed class TypesafeComparisonTests
     /// <remarks>In Typesafe, a later value hides a wrong one. So only files that both accept are compared.</remarks>
     [SkippableFact]
     public async Task Substitutions_and_merges_have_the_same_result() => Assert.DoesNotContain(
-        await DifferencesAsync(Enumerable.Range(0, 20_000).Select(seed => new RandomHocon(seed).Tangled())),
+        await FindDifferencesAsync(Enumerable.Range(0, 20_000).Select(seed => new RandomHocon(seed).Tangled())),
         difference => difference.Ours != Rejected && difference.Theirs != Rejected);
 
-    private static async Task<List<(string Text, string Ours, string Theirs)>> DifferencesAsync(IEnumerable<string> files)
+    private static async Task<List<(string Text, string Ours, string Theirs)>> FindDifferencesAsync(IEnumerable<string> files)
     {
         Skip.IfNot(TestProfile.IsNightly && File.Exists(Library), "it needs PROFILE=nightly, and Debian's libtypesafe-config-java");
         var texts = files.ToList();
@@ -39,10 +39,10 @@ public sealed class TypesafeComparisonTests
         var theirs = result.EnsureSuccess().TrimEnd().Split('\n').Select(line => Encoding.UTF8.GetString(Convert.FromBase64String(line))).ToList();
         Assert.Equal(texts.Count, theirs.Count);
         Assert.InRange(theirs.Count(meaning => meaning == Rejected), texts.Count / 100, texts.Count * 9 / 10);
-        return [.. texts.Zip(texts.Select(MeaningOf), theirs).Where(file => file.Third != "broken" && file.Second != file.Third)];
+        return [.. texts.Zip(texts.Select(ParseAndFormat), theirs).Where(file => file.Third != "broken" && file.Second != file.Third)];
     }
 
-    private static string MeaningOf(string text)
+    private static string ParseAndFormat(string text)
     {
         try
         {

@@ -9,7 +9,7 @@ namespace Milena.Connect.Integration.Tests.Runtime.KafkaComparison;
 internal static class RecordComparison
 {
     /// <summary>Stack traces and the wording of errors differ between the workers.</summary>
-    private static readonly string[] Own =
+    private static readonly string[] IgnoredHeaders =
     [
         "__connect.errors.exception.stacktrace", "__connect.errors.exception.message", "__connect.errors.exception.class.name"
     ];
@@ -73,7 +73,7 @@ internal static class RecordComparison
         {
             foreach (var record in await consumer.NextBatchAsync(timeout))
             {
-                var headers = record.Headers.Where(header => !Own.Contains(header.Key))
+                var headers = record.Headers.Where(header => !IgnoredHeaders.Contains(header.Key))
                     .Select(header => $"{header.Key}={(header.Value is null ? "null" : Encoding.UTF8.GetString(header.Value))}");
                 text.AppendLine($"{record.Key ?? "null"} | {record.Value ?? "null"} | {string.Join(", ", headers)}");
                 read++;

@@ -30,7 +30,7 @@ internal sealed class RestCalls(Uri worker, string folder) : IDisposable
             case "UNTIL":
                 await Wait.UntilAsync(
                     async () => (await SendAsync("GET", $"/connectors/{words[1]}/status", null)).Body,
-                    status => IsIn(status, words[2], NumberOf(words[3])),
+                    status => IsInState(status, words[2], NumberOf(words[3])),
                     expected: line);
                 return null;
             case "LINES":
@@ -53,7 +53,7 @@ internal sealed class RestCalls(Uri worker, string folder) : IDisposable
             : new StringContent(json.Replace("DIR", folder, StringComparison.Ordinal), Encoding.UTF8, "application/json");
         using var response = await _http.SendAsync(request);
         var headers = $"{response.Content.Headers.ContentType?.MediaType} {response.Headers.Location}";
-        return new RestResponse((int)response.StatusCode, Common(headers), Common(await response.Content.ReadAsStringAsync()));
+        return new RestResponse((int)response.StatusCode, InsertPlaceholders(headers), InsertPlaceholders(await response.Content.ReadAsStringAsync()));
     }
 
     /// <summary>Waits until the worker responds.</summary>
@@ -76,13 +76,13 @@ internal sealed class RestCalls(Uri worker, string folder) : IDisposable
 
     private static int NumberOf(string text) => int.Parse(text, CultureInfo.InvariantCulture);
 
-    private static bool IsIn(string status, string state, int tasks)
+    private static bool IsInState(string status, string state, int tasks)
     {
         var json = JsonNode.Parse(status)!;
         return (string?)json["connector"]?["state"] == state && json["tasks"]!.AsArray().Count == tasks
             && json["tasks"]!.AsArray().All(task => (string?)task!["state"] == state);
     }
 
-    private string Common(string text) =>
+    private string InsertPlaceholders(string text) =>
         text.Replace(folder, "DIR", StringComparison.Ordinal).Replace(worker.Authority, "WORKER", StringComparison.Ordinal);
 }

@@ -7,7 +7,7 @@ namespace Milena.Connect.Integration.Tests.Runtime.KafkaComparison;
 internal static class RestComparison
 {
     /// <summary>They belong to the worker and not to its interface.</summary>
-    private static readonly HashSet<string> Own = ["version", "trace", "worker_id", "notes", "warnings"];
+    private static readonly HashSet<string> IgnoredMembers = ["version", "trace", "worker_id", "notes", "warnings"];
 
     public static async Task<List<string>> FindDifferencesAsync(TwoWorkers workers)
     {
@@ -36,18 +36,18 @@ internal static class RestComparison
     /// <returns>Null where they are the same.</returns>
     private static string? Compare(string what, RestResponse kafkas, RestResponse ours) => what switch
     {
-        "status" => Differ(kafkas.Status, ours.Status),
-        "400" => Differ(400, ours.Status),
-        "form" => Differ(kafkas.Status, ours.Status) ?? CompareForms(JsonNode.Parse(kafkas.Body)!, JsonNode.Parse(ours.Body)!),
-        _ => Differ((kafkas.Status, kafkas.Headers, TextOf(kafkas.Body)), (ours.Status, ours.Headers, TextOf(ours.Body))),
+        "status" => DescribeDifference(kafkas.Status, ours.Status),
+        "400" => DescribeDifference(400, ours.Status),
+        "form" => DescribeDifference(kafkas.Status, ours.Status) ?? CompareForms(JsonNode.Parse(kafkas.Body)!, JsonNode.Parse(ours.Body)!),
+        _ => DescribeDifference((kafkas.Status, kafkas.Headers, NormalizeBody(kafkas.Body)), (ours.Status, ours.Headers, NormalizeBody(ours.Body))),
     };
 
-    private static string? Differ<T>(T kafkas, T ours) => Equals(kafkas, ours) ? null : $"Kafka's worker: {kafkas}\n  Milena's: {ours}";
+    private static string? DescribeDifference<T>(T kafkas, T ours) => Equals(kafkas, ours) ? null : $"Kafka's worker: {kafkas}\n  Milena's: {ours}";
 
     private static string? CompareForms(JsonNode kafkas, JsonNode ours)
     {
-        return Differ((string?)kafkas["name"], (string?)ours["name"])
-            ?? Differ((int)kafkas["error_count"]!, (int)ours["error_count"]!)
+        return DescribeDifference((string?)kafkas["name"], (string?)ours["name"])
+            ?? DescribeDifference((int)kafkas["error_count"]!, (int)ours["error_count"]!)
             ?? SettingsWithErrors(kafkas).Except(SettingsWithErrors(ours)).Select(name => $"Only Kafka's worker refuses {name}.").FirstOrDefault();
     }
 
@@ -55,11 +55,11 @@ internal static class RestComparison
         form["configs"]!.AsArray().Select(config => config!["value"]!)
             .Where(value => value["errors"]!.AsArray().Count > 0).Select(value => (string)value["name"]!);
 
-    private static string TextOf(string body)
+    private static string NormalizeBody(string body)
     {
         try
         {
-            return $"{Sorted(JsonNode.Parse(body))}";
+            return $"{NormalizeJson(JsonNode.Parse(body))}";
         }
         catch (System.Text.Json.JsonException)
         {
@@ -68,12 +68,12 @@ internal static class RestComparison
     }
 
     /// <summary>The members of an object have no order, and each worker words its messages itself.</summary>
-    private static JsonNode? Sorted(JsonNode? node) => node switch
+    private static JsonNode? NormalizeJson(JsonNode? node) => node switch
     {
         JsonObject members => new JsonObject(
-            members.Where(member => !Own.Contains(member.Key)).OrderBy(member => member.Key, StringComparer.Ordinal)
-                .Select(member => KeyValuePair.Create(member.Key, member.Key == "message" ? (JsonNode?)"any text" : Sorted(member.Value)))),
-        JsonArray items => new JsonArray([.. items.Select(Sorted)]),
+            members.Where(member => !IgnoredMembers.Contains(member.Key)).OrderBy(member => member.Key, StringComparer.Ordinal)
+                .Select(member => KeyValuePair.Create(member.Key, member.Key == "message" ? (JsonNode?)"any text" : NormalizeJson(member.Value)))),
+        JsonArray items => new JsonArray([.. items.Select(NormalizeJson)]),
         _ => node?.DeepClone(),
     };
 }

@@ -56,18 +56,18 @@ internal sealed partial class MockSqlServer : IDisposable
 
     public void Dispose() => _listener.Dispose();
 
-    private static byte[] Number(long value, int bytes) => BitConverter.GetBytes(value)[..bytes];
+    private static byte[] EncodeNumber(long value, int bytes) => BitConverter.GetBytes(value)[..bytes];
 
-    private static byte[] Text(string text, int lengthBytes = 1) => [.. Number(text.Length, lengthBytes), .. Encoding.Unicode.GetBytes(text)];
+    private static byte[] EncodeText(string text, int lengthBytes = 1) => [.. EncodeNumber(text.Length, lengthBytes), .. Encoding.Unicode.GetBytes(text)];
 
-    private static byte[] Token(byte type, byte[] body) => [type, .. Number(body.Length, 2), .. body];
+    private static byte[] EncodeToken(byte type, byte[] body) => [type, .. EncodeNumber(body.Length, 2), .. body];
 
-    private static byte[] End(byte type = Done, int status = 0) => [type, .. Number(status, 4), .. Number(0, 8)];
+    private static byte[] EncodeDone(byte type = Done, int status = 0) => [type, .. EncodeNumber(status, 4), .. EncodeNumber(0, 8)];
 
-    private static byte[] Change(byte[] body) => Token(0xE3, body);
+    private static byte[] EncodeEnvChange(byte[] body) => EncodeToken(0xE3, body);
 
     /// <summary>The result of the dialect's query for columns: name, type, and four flags.</summary>
-    private static byte[] Columns()
+    private static byte[] EncodeColumns()
     {
         byte[] text = [0, 0, 0, 0, 1, 0, 0xE7, 0, 1, .. Collation, 0];
         byte[] flag = [0, 0, 0, 0, 1, 0, 0x26, 1, 0];
@@ -75,7 +75,7 @@ internal sealed partial class MockSqlServer : IDisposable
         [
             0x81, 6, 0, .. text, .. text, .. flag, .. flag, .. flag, .. flag,
             0xD1, 8, 0, .. Encoding.Unicode.GetBytes("name"), 16, 0, .. Encoding.Unicode.GetBytes("nvarchar"), 1, 1, 1, 0, 1, 0, 1, 0,
-            .. End(0xFF, More), .. End(DoneProcedure),
+            .. EncodeDone(0xFF, More), .. EncodeDone(DoneProcedure),
         ];
     }
 
@@ -123,13 +123,13 @@ internal sealed partial class MockSqlServer : IDisposable
     {
         // Pre-login: version 16, without encryption.
         0x12 => [0, 0, 11, 0, 6, 1, 0, 17, 0, 1, 0xFF, 16, 0, 0, 0, 0, 0, 2],
-        0x10 => [.. Change([7, 5, .. Collation, 0]), .. Token(0xAD, [1, 0x74, 0, 0, 4, .. Text("mock"), 16, 0, 0, 0]), .. End()],
-        0x0E => Transact(request[BitConverter.ToInt32(request)], uncommitted),
-        0x03 => Call(Encoding.Latin1.GetString(request).Replace("\0", "", StringComparison.Ordinal), uncommitted),
-        _ => End(),
+        0x10 => [.. EncodeEnvChange([7, 5, .. Collation, 0]), .. EncodeToken(0xAD, [1, 0x74, 0, 0, 4, .. EncodeText("mock"), 16, 0, 0, 0]), .. EncodeDone()],
+        0x0E => HandleTransactionRequest(request[BitConverter.ToInt32(request)], uncommitted),
+        0x03 => HandleRpcRequest(Encoding.Latin1.GetString(request).Replace("\0", "", StringComparison.Ordinal), uncommitted),
+        _ => EncodeDone(),
     };
 
-    private byte[] Transact(byte operation, List<int> uncommitted)
+    private byte[] HandleTransactionRequest(byte operation, List<int> uncommitted)
     {
         const byte Begin = 5;
         const byte Commit = 7;
@@ -145,15 +145,15 @@ internal sealed partial class MockSqlServer : IDisposable
             Commit => [TransactionCommitted, 0, .. TransactionId],
             _ => [TransactionRolledBack, 0, .. TransactionId],
         };
-        return [.. Change(change), .. End()];
+        return [.. EncodeEnvChange(change), .. EncodeDone()];
     }
 
     /// <param name="calls">The bytes of the request without zeros, so that its texts can be searched.</param>
-    private byte[]? Call(string calls, List<int> uncommitted)
+    private byte[]? HandleRpcRequest(string calls, List<int> uncommitted)
     {
         if (calls.Contains("sys.columns", StringComparison.Ordinal))
         {
-            return Columns();
+            return EncodeColumns();
         }
 
         var names = Name().Matches(calls);
@@ -167,7 +167,7 @@ internal sealed partial class MockSqlServer : IDisposable
         var ends = names.SelectMany((_, index) =>
         {
             var moreFlags = index < names.Count - 1 ? 0x80 | More : 0;
-            return End(DoneProcedure, moreFlags | errorFlag);
+            return EncodeDone(DoneProcedure, moreFlags | errorFlag);
         });
         if (error == 0)
         {
@@ -177,7 +177,7 @@ internal sealed partial class MockSqlServer : IDisposable
 
         uncommitted.Clear();
         Errors.Add(error);
-        var message = Token(0xAA, [.. Number(error, 4), 1, 16, .. Text($"Error {error}.", 2), 0, 0, .. Number(1, 4)]);
-        return error == Disconnect ? null : [.. message, .. Change([TransactionRolledBack, 0, .. TransactionId]), .. ends];
+        var message = EncodeToken(0xAA, [.. EncodeNumber(error, 4), 1, 16, .. EncodeText($"Error {error}.", 2), 0, 0, .. EncodeNumber(1, 4)]);
+        return error == Disconnect ? null : [.. message, .. EncodeEnvChange([TransactionRolledBack, 0, .. TransactionId]), .. ends];
     }
 }

@@ -92,7 +92,7 @@ public sealed class TaskKillTests : IAsyncLifetime
             ["count"] = $"{count}"
         };
         await _store.WriteConfigsAsync(
-            [ConfigReplay.Connector(Connector, settings), .. ConfigReplay.Tasks(Connector, [settings])], CancellationToken.None);
+            [ConfigReplay.CreateConnectorRecord(Connector, settings), .. ConfigReplay.CreateTaskRecords(Connector, [settings])], CancellationToken.None);
         await Fence(_client).FenceAsync(Connector, always: false, CancellationToken.None);
     }
 
@@ -142,7 +142,7 @@ public sealed class TaskKillTests : IAsyncLifetime
             new TaskSetup(Connector, 0, config.Settings, config.Tasks[0], parts) { Version = config.TasksVersion });
         Assert.IsType<ExactlyOnceRunner>(task);
         var running = task.RunAsync(() => { }, stopping.Token);
-        await Wait.WhenAsync(() => Task.WhenAny(running, _store.NextCommit()), async () => running.IsCompleted || await StoredAsync() >= count);
+        await Wait.WhenAsync(() => Task.WhenAny(running, _store.NextCommit()), async () => running.IsCompleted || await ReadStoredOffsetAsync() >= count);
         await stopping.CancelAsync();
         try
         {
@@ -156,7 +156,7 @@ public sealed class TaskKillTests : IAsyncLifetime
 
     private TaskFence Fence(MilenaClient client) => new(client, _store, "killed");
 
-    private async Task<long> StoredAsync() =>
+    private async Task<long> ReadStoredOffsetAsync() =>
         (await _store.FindAsync(Connector, new Dictionary<string, object?> { ["task"] = 0L }, CancellationToken.None))?["number"] as long? ?? 0;
 
     private async Task<List<string?>> ReadAsync(int count)

@@ -131,15 +131,15 @@ internal static class RecordedRecord
         null => null,
         string text => text,
         bool flag => flag,
-        sbyte => Typed("$int8", value),
-        short => Typed("$int16", value),
-        int => Typed("$int32", value),
-        long => Typed("$int64", value),
-        float number => Typed("$float32", (double)number),
-        double => Typed("$float64", value),
-        byte[] => Typed("$bytes", value),
-        BigDecimal => Typed("$decimal", value),
-        DateTime time => Typed("$date", (long)Math.Floor((time - DateTime.UnixEpoch).TotalMilliseconds)),
+        sbyte => WriteTyped("$int8", value),
+        short => WriteTyped("$int16", value),
+        int => WriteTyped("$int32", value),
+        long => WriteTyped("$int64", value),
+        float number => WriteTyped("$float32", (double)number),
+        double => WriteTyped("$float64", value),
+        byte[] => WriteTyped("$bytes", value),
+        BigDecimal => WriteTyped("$decimal", value),
+        DateTime time => WriteTyped("$date", (long)Math.Floor((time - DateTime.UnixEpoch).TotalMilliseconds)),
         DateOnly day => Write(day.ToDateTime(default)),
         TimeOnly time => Write(DateTime.UnixEpoch + time.ToTimeSpan()),
         IReadOnlyDictionary<object, object?> map => new JsonObject(map.Select(pair => KeyValuePair.Create(JavaText.Of(pair.Key), Write(pair.Value)))),
@@ -149,5 +149,5 @@ internal static class RecordedRecord
         _ => throw new ArgumentException($"{value.GetType()} is no type of Connect.", nameof(value)),
     };
 
-    private static JsonObject Typed(string type, object value) => new() { [type] = JavaText.Of(value) };
+    private static JsonObject WriteTyped(string type, object value) => new() { [type] = JavaText.Of(value) };
 }

@@ -27,7 +27,7 @@ public sealed class DatabaseServers : ICollectionFixture<DatabaseServers>, IDisp
         switch (kind)
         {
             case "mariadb":
-                Need(File.Exists("/usr/sbin/mariadbd"), "mariadb-server");
+                RequirePackage(File.Exists("/usr/sbin/mariadbd"), "mariadb-server");
                 return _mariaDb.Value.Create(name);
             case "mysql":
                 return _mySql.Value.Create(name);
@@ -41,7 +41,7 @@ public sealed class DatabaseServers : ICollectionFixture<DatabaseServers>, IDisp
                 return file;
             case "firebird":
                 Skip.IfNot(TestProfile.IsNightly, "it starts one more server; PROFILE=nightly has it");
-                Need(File.Exists(FirebirdServer.Program), "firebird3.0-server");
+                RequirePackage(File.Exists(FirebirdServer.Program), "firebird3.0-server");
                 return Firebird.Create(name);
             case "oracle":
                 return EmptyOracle();
@@ -86,7 +86,7 @@ public sealed class DatabaseServers : ICollectionFixture<DatabaseServers>, IDisp
     /// <returns>The new database's URL without its scheme.</returns>
     private string CreateInPostgreSql(string name)
     {
-        Need(PostgreSqlServer.IsInstalled, "postgresql");
+        RequirePackage(PostgreSqlServer.IsInstalled, "postgresql");
         var server = $"127.0.0.1:{_postgreSql.Value.Port}";
         new TestDatabase("postgresql", $"jdbc:postgresql://{server}/postgres?user=postgres&connectTimeout={Wait.Timeout.TotalSeconds}")
             .Run($"CREATE DATABASE {name}");
@@ -109,7 +109,7 @@ public sealed class DatabaseServers : ICollectionFixture<DatabaseServers>, IDisp
         return _oracle;
     }
 
-    private static void Need(bool isThere, string package)
+    private static void RequirePackage(bool isThere, string package)
     {
         Assert.True(isThere || Environment.GetEnvironmentVariable("CI") is null, $"The package {package} is missing.");
         Skip.IfNot(isThere, $"the package {package} is missing");

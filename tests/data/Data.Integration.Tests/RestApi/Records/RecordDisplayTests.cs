@@ -62,22 +62,22 @@ public sealed class RecordDisplayTests
         public int? Error { get; set; }
 
         public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) =>
-            Healthy().GetAsync(id, subject, cancellation);
+            GetInnerOrThrow().GetAsync(id, subject, cancellation);
 
-        public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) => Healthy().GetAsync(guid, cancellation);
+        public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) => GetInnerOrThrow().GetAsync(guid, cancellation);
 
         public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
-            Healthy().GetVersionAsync(subject, version, cancellation);
+            GetInnerOrThrow().GetVersionAsync(subject, version, cancellation);
 
         public ValueTask<RegisteredSchema> FindAsync(
             string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
-            Healthy().FindAsync(subject, schema, normalize, cancellation);
+            GetInnerOrThrow().FindAsync(subject, schema, normalize, cancellation);
 
         public ValueTask<RegisteredSchema> RegisterAsync(
             string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
-            Healthy().RegisterAsync(subject, schema, normalize, cancellation);
+            GetInnerOrThrow().RegisterAsync(subject, schema, normalize, cancellation);
 
-        private MemoryRegistry Healthy()
+        private MemoryRegistry GetInnerOrThrow()
         {
             if (Error is { } code)
             {

@@ -23,7 +23,7 @@ public sealed class CommitAfterRebalanceTests(MilenaFixture milena) : IClassFixt
         var second = await rest.SubscribeAsync(group, topic);
         milena.Broker.Clock.Advance(TimeSpan.FromSeconds(6));
         await Wait.UntilAsync(
-            async () => await CountAsync(rest, first) == 1 && await CountAsync(rest, second) == 1,
+            async () => await CountAssignedPartitionsAsync(rest, first) == 1 && await CountAssignedPartitionsAsync(rest, second) == 1,
             expected: "each instance has one of two partitions");
         (await rest.SendAsync(HttpMethod.Post, $"{first}/offsets")).Expect(200);
         var kept = (int)(await rest.GetAsync($"{first}/assignments")).Json["partitions"]![0]!["partition"]!;
@@ -45,6 +45,6 @@ public sealed class CommitAfterRebalanceTests(MilenaFixture milena) : IClassFixt
         Assert.Equal(["9"], (await rest.ReadAsync(instance, 1, query: "?timeout=1000")).Values());
     }
 
-    private static async Task<int> CountAsync(RestInTest rest, string instance) =>
+    private static async Task<int> CountAssignedPartitionsAsync(RestInTest rest, string instance) =>
         (await rest.GetAsync($"{instance}/assignments")).Json["partitions"]!.AsArray().Count;
 }

@@ -124,18 +124,18 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
         await rest.SendAsync(topic, "0", "1", "2");
         var instance = await rest.SubscribeAsync(group, topic, """{"format":"json","auto.offset.reset":"earliest","auto.commit.enable":"false"}""");
         await rest.ReadAsync(instance, 3);
-        Assert.Null(await CommittedAsync(group, topic));
+        Assert.Null(await GetCommittedOffsetAsync(group, topic));
         Assert.Equal("[]", (await rest.PostAsync($"{instance}/offsets", RestV2.Parse($$"""{"offsets":[{"topic":"{{topic}}","partition":0,"offset":1}]}"""), RestV2.Plain)).Text);
-        Assert.Equal(2, await CommittedAsync(group, topic));
+        Assert.Equal(2, await GetCommittedOffsetAsync(group, topic));
         var expected = $$"""{"offsets":[{"topic":"{{topic}}","partition":0,"offset":2,"metadata":""}]}""";
         Assert.Equal(expected, (await rest.SendAsync(HttpMethod.Get, $"{instance}/offsets", $$"""{"partitions":[{"topic":"{{topic}}","partition":0}]}""", RestV2.Plain)).Text);
         Assert.Equal(expected, (await rest.GetAsync($"{instance}/offsets")).Text);
         (await rest.SendAsync(HttpMethod.Post, $"{instance}/offsets")).Expect(200);
-        Assert.Equal(3, await CommittedAsync(group, topic));
+        Assert.Equal(3, await GetCommittedOffsetAsync(group, topic));
         await rest.SendAsync(topic, "3");
         await rest.ReadAsync(instance, 1);
         (await rest.DeleteAsync(instance)).Expect(204);
-        Assert.Equal(3, await CommittedAsync(group, topic));
+        Assert.Equal(3, await GetCommittedOffsetAsync(group, topic));
     }
 
     [Fact]
@@ -190,7 +190,7 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
         Assert.Equal("http://node-1.example:8082/consumers/g/instances/i", (string)created["base_uri"]!);
     }
 
-    private async Task<long?> CommittedAsync(string group, string topic)
+    private async Task<long?> GetCommittedOffsetAsync(string group, string topic)
     {
         await using var consumer = milena.Broker.Client.CreateConsumer<byte[], byte[]>(group);
         var partition = new TopicPartition(topic, 0);

@@ -8,7 +8,7 @@ namespace Milena.Data.Integration.Tests.RestApi.V3;
 public sealed partial class OpenApiDocumentTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     /// <summary>The operations of version 3 that Confluent documents, below the cluster.</summary>
-    private const string Confluents = """
+    private const string ConfluentOperations = """
         POST /acls:batch
         GET POST DELETE /acls
         GET /broker-configs
@@ -52,7 +52,7 @@ public sealed partial class OpenApiDocumentTests(MilenaFixture milena) : IClassF
     public async Task Each_documented_operation_is_served()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
-        foreach (var (method, path, _) in await ReadAsync(cluster))
+        foreach (var (method, path, _) in await ReadOperationsAsync(cluster))
         {
             // Most of these resources do not exist, so an error may name the resource, but never the route.
             var sent = Parameter().Replace(path.Replace("{cluster_id}", cluster.Id).Replace("{broker_id}", "1"), "0");
@@ -66,8 +66,8 @@ public sealed partial class OpenApiDocumentTests(MilenaFixture milena) : IClassF
     public async Task Each_operation_of_Confluents_is_documented()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
-        var documented = (await ReadAsync(cluster)).Select(entry => $"{entry.Method} {entry.Path}").ToHashSet();
-        var expected = Confluents.Split('\n').Select(line => line.Trim().Split(' '))
+        var documented = (await ReadOperationsAsync(cluster)).Select(entry => $"{entry.Method} {entry.Path}").ToHashSet();
+        var expected = ConfluentOperations.Split('\n').Select(line => line.Trim().Split(' '))
             .SelectMany(words => words[..^1].Select(method => $"{method} /v3/clusters/{{cluster_id}}{words[^1]}"));
         Assert.Empty(expected.Append("GET /v3/clusters").Append("GET /v3/clusters/{cluster_id}").Except(documented));
     }
@@ -79,7 +79,7 @@ public sealed partial class OpenApiDocumentTests(MilenaFixture milena) : IClassF
         var schemas = (await cluster.Rest.GetAsync("/v3/openapi.json")).Expect(200)["components"]!["schemas"]!.AsObject();
         Assert.Equal("string", (string?)schemas["TopicData"]!["properties"]!["topic_name"]!["type"]);
         Assert.Contains("TopicAnswer", schemas);
-        foreach (var (method, path, operation) in await ReadAsync(cluster))
+        foreach (var (method, path, operation) in await ReadOperationsAsync(cluster))
         {
             Assert.True(((string)operation["summary"]!).Length > 0, $"{method} {path}");
             var parameters = operation["parameters"]!.AsArray().Where(parameter => (string?)parameter!["in"] == "path")
@@ -89,7 +89,7 @@ public sealed partial class OpenApiDocumentTests(MilenaFixture milena) : IClassF
         }
     }
 
-    private static async Task<List<(string Method, string Path, JsonNode Operation)>> ReadAsync(ClusterInTest cluster) =>
+    private static async Task<List<(string Method, string Path, JsonNode Operation)>> ReadOperationsAsync(ClusterInTest cluster) =>
     [
         .. (await cluster.Rest.GetAsync("/v3/openapi.json")).Expect(200)["paths"]!.AsObject()
             .SelectMany(path => path.Value!.AsObject().Select(operation => (operation.Key.ToUpperInvariant(), path.Key, operation.Value!))),

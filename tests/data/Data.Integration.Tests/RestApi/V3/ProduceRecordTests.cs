@@ -60,7 +60,7 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
             separator,
             Enumerable.Range(0, count)
                 .Select(i => $$$"""{"partition_id":{{{i % 3}}},"value":{"type":"STRING","data":"{{{i}}}{{{new string('}', i % 90)}}}"}}"""));
-        var responses = Lines(await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records", body));
+        var responses = ParseResponseLines(await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records", body));
         Assert.Equal(
             Enumerable.Range(0, count).Select(i => (200, i % 3, i / 3)),
             responses.Select(response => ((int)response["error_code"]!, (int)response["partition_id"]!, (int)response["offset"]!)));
@@ -131,11 +131,11 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
         ];
         const string good = """{"value":{"type":"STRING","data":"good"}}""";
         var responses =
-            Lines(await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records", string.Concat(bad.Select(record => record + good))));
+            ParseResponseLines(await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records", string.Concat(bad.Select(record => record + good))));
         Assert.Equal(bad.SelectMany(_ => new[] { 400, 200 }), responses.Select(response => (int)response["error_code"]!));
         Assert.All(responses.Where((_, index) => index % 2 == 0), response => Assert.StartsWith("Bad Request: ", (string?)response["message"]));
 
-        var others = Lines(await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records",
+        var others = ParseResponseLines(await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records",
             $$$"""{"partition_id":-1}{"partition_id":7,"value":null}{"value":{"data":"no schema"}}{"value":{"type":"STRING","data":"{{{new string('a', 2 << 20)}}}"}}{"value":{"type":"STRING","data":"{{{new string('a', 5 << 20)}}}"}}{{{good}}}"""));
         Assert.Equal([40402, 40403, 42207, 413, 413, 200], others.Select(response => (int)response["error_code"]!));
     }
@@ -150,7 +150,7 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
         await using var cluster = new ClusterInTest(await RestInTest.StartAsync(milena.Broker, client: client), id);
         var topic = await cluster.CreateTopicAsync();
         var body = """{"partition_id":7,"value":null}{"value":null}""" + new string(' ', paddingBytes);
-        var responses = Lines(await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records", body));
+        var responses = ParseResponseLines(await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records", body));
         Assert.Equal([40403, 200], responses.Select(response => (int)response["error_code"]!));
     }
 
@@ -162,7 +162,7 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync();
-        var lines = Lines(await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records", body));
+        var lines = ParseResponseLines(await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records", body));
         Assert.Equal((results, 400), (lines.Count, (int?)lines[^1]["error_code"]));
     }
 
@@ -170,7 +170,7 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
     public async Task A_topic_comes_into_being_where_brokers_create_topics()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
-        var responses = Lines(
+        var responses = ParseResponseLines(
             await cluster.SendAsync(
                 HttpMethod.Post,
                 "/topics/created-by-rest/records",
@@ -197,14 +197,14 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
             $$""" "type":"AVRO","schema":{{schema}},""",
             $$""" "type":"AVRO","subject_name_strategy":"RECORD_NAME","schema":{{schema}},""",
         ];
-        var responses = Lines(
+        var responses = ParseResponseLines(
             await cluster.SendAsync(
                 HttpMethod.Post, $"/topics/{topic}/records", string.Concat(ways.Select(way => "{\"value\":{" + way + "\"data\":{\"id\":3}}}"))));
         Assert.All(
             responses,
             response =>
                 Assert.Equal($$"""{"type":"AVRO","schema_id":{{registered.Id}},"size":6}""",
-                    Without(response["value"], "subject", "schema_version")));
+                    ToJsonWithout(response["value"], "subject", "schema_version")));
         // An id alone does not say which version of the subject it is.
         Assert.Equal([1, null, 1, 1, 1, 1], responses.Select(response => (int?)response["value"]!["schema_version"]));
         Assert.Equal(
@@ -212,7 +212,7 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
             responses.Select(response => (string?)response["value"]!["subject"]));
         await using var consumer = cluster.Rest.Client.CreateConsumer<string, byte[]>([topic], group: null);
         Assert.Equal([0, 0, 0, 0, (byte)registered.Id, 6], (await consumer.NextAsync()).Value);
-        var bad = Lines(
+        var bad = ParseResponseLines(
             await cluster.SendAsync(
                 HttpMethod.Post, $"/topics/{topic}/records", """{"value":{"data":{"id":"three"}}}{"value":{"schema_id":99,"data":1}}"""));
         Assert.Equal([400, 42207], bad.Select(response => (int)response["error_code"]!));
@@ -248,13 +248,13 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
         }
     }
 
-    private static List<JsonNode> Lines(Response response)
+    private static List<JsonNode> ParseResponseLines(Response response)
     {
         Assert.True(response.Status == 200, response.Text);
         return [.. response.Text.Split("\r\n", StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!)];
     }
 
-    private static string Without(JsonNode? node, params string[] properties)
+    private static string ToJsonWithout(JsonNode? node, params string[] properties)
     {
         var copy = node!.DeepClone().AsObject();
         Array.ForEach(properties, property => copy.Remove(property));

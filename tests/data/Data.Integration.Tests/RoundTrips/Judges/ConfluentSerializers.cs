@@ -45,7 +45,7 @@ internal sealed class ConfluentSerializers(TestNode node) : Way(node), IDisposab
         double number => Kafka.Serializers.Double.Serialize(number, default),
         string text => Kafka.Serializers.Utf8.Serialize(text, default),
         byte[] bytes => bytes,
-        _ => await AvroOf(cell).Writer.SerializeAsync(
+        _ => await GetOrCreateAvroSerdes(cell).Writer.SerializeAsync(
             (GenericRecord)ApacheAvro.DatumOf(Avro.Schema.Parse(cell.Definition.Text), row.Row)!, ContextOf(cell)),
     };
 
@@ -56,11 +56,11 @@ internal sealed class ConfluentSerializers(TestNode node) : Way(node), IDisposab
         Kind.Double => Deserializers.Double.Deserialize(bytes, false, default),
         Kind.Text => Deserializers.Utf8.Deserialize(bytes, false, default),
         Kind.Bytes => bytes,
-        _ => ApacheAvro.TreeOf(await AvroOf(cell).Reader.DeserializeAsync(bytes, false, ContextOf(cell))),
+        _ => ApacheAvro.TreeOf(await GetOrCreateAvroSerdes(cell).Reader.DeserializeAsync(bytes, false, ContextOf(cell))),
     };
 
     private static SerializationContext ContextOf(Cell cell) => new(MessageComponentType.Value, cell.Topic);
 
-    private (AvroSerializer<GenericRecord> Writer, AvroDeserializer<GenericRecord> Reader) AvroOf(Cell cell) => _avro.GetOrAdd(
+    private (AvroSerializer<GenericRecord> Writer, AvroDeserializer<GenericRecord> Reader) GetOrCreateAvroSerdes(Cell cell) => _avro.GetOrAdd(
         cell, _ => (new(_registry, new AvroSerializerConfig { SubjectNameStrategy = SubjectNameStrategy.Topic }), new(_registry)));
 }

@@ -17,7 +17,7 @@ internal sealed class GoogleProtobuf(TestNode node) : Way(node)
         IsMessage(leaf) ? Spelling.MessageOf(leaf, value).ToDictionary(field => $"{field.Number}", field => (object?)field.Value) : value;
 
     protected override async Task<object?> WriteAsync(Cell cell, Sent row) =>
-        await Node.FramedAsync(cell, MessageOf(cell.Row, row.Row!).ToByteArray());
+        await Node.FramedAsync(cell, EncodeMessage(cell.Row, row.Row!).ToByteArray());
 
     protected override Task<object?> ReadAsync(Cell cell, byte[] bytes)
     {
@@ -29,18 +29,18 @@ internal sealed class GoogleProtobuf(TestNode node) : Way(node)
 
     private static Shape ShapeOf(object value) => new(value is byte[]? Kind.Bytes : Kind.Int64);
 
-    private static ByteString MessageOf(Shape shape, object value) => Message(shape.Kind == Kind.Struct
+    private static ByteString EncodeMessage(Shape shape, object value) => EncodeFields(shape.Kind == Kind.Struct
         ? [(1, shape.Inner!, value.At("V")), (2, Shape.Int32, value.At("Z"))]
         : Spelling.MessageOf(shape, value).Select(field => (field.Number, ShapeOf(field.Value), (object?)field.Value)));
 
-    private static ByteString Message(IEnumerable<(int Number, Shape Shape, object? Value)> fields)
+    private static ByteString EncodeFields(IEnumerable<(int Number, Shape Shape, object? Value)> fields)
     {
         using var bytes = new MemoryStream();
         using (var to = new CodedOutputStream(bytes))
         {
             foreach (var (number, shape, value) in fields)
             {
-                Write(to, number, shape, value);
+                WriteField(to, number, shape, value);
             }
         }
 
@@ -48,19 +48,19 @@ internal sealed class GoogleProtobuf(TestNode node) : Way(node)
     }
 
     /// <summary>Writes zeros too, and lists unpacked. Milena's writers do neither, and readers have to take both.</summary>
-    private static void Write(CodedOutputStream to, int number, Shape shape, object? value)
+    private static void WriteField(CodedOutputStream to, int number, Shape shape, object? value)
     {
         switch (shape.Kind, value)
         {
             case (_, null):
                 return;
             case (Kind.Optional or Kind.Array, _):
-                (value as List<object?> ?? [value]).ForEach(item => Write(to, number, shape.Inner!, item));
+                (value as List<object?> ?? [value]).ForEach(item => WriteField(to, number, shape.Inner!, item));
                 return;
             case (Kind.Map, Dictionary<string, object?> map):
                 foreach (var (key, item) in map)
                 {
-                    Write(to, number, new(Kind.Bytes), Message([(1, new(Kind.Text), key), (2, shape.Inner!, item)]).ToByteArray());
+                    WriteField(to, number, new(Kind.Bytes), EncodeFields([(1, new(Kind.Text), key), (2, shape.Inner!, item)]).ToByteArray());
                 }
 
                 return;
@@ -69,7 +69,7 @@ internal sealed class GoogleProtobuf(TestNode node) : Way(node)
         to.WriteTag(number, WireTypeOf(shape));
         Action write = value switch
         {
-            _ when IsMessage(shape) => () => to.WriteBytes(MessageOf(shape, value)),
+            _ when IsMessage(shape) => () => to.WriteBytes(EncodeMessage(shape, value)),
             string symbol when shape.Kind == Kind.Enum => () => to.WriteEnum(Array.IndexOf(Shape.Symbols, symbol)),
             string text => () => to.WriteString(text),
             byte[] bytes => () => to.WriteBytes(ByteString.CopyFrom(bytes)),
@@ -109,7 +109,7 @@ internal sealed class GoogleProtobuf(TestNode node) : Way(node)
             }
             else if (WireFormat.GetTagWireType(tag) == WireTypeOf(item))
             {
-                items.Add(Read(from, item));
+                items.Add(ReadValue(from, item));
             }
             else
             {
@@ -117,7 +117,7 @@ internal sealed class GoogleProtobuf(TestNode node) : Way(node)
                 using var packed = new CodedInputStream(from.ReadBytes().ToByteArray());
                 while (!packed.IsAtEnd)
                 {
-                    items.Add(Read(packed, item));
+                    items.Add(ReadValue(packed, item));
                 }
             }
         }
@@ -128,11 +128,11 @@ internal sealed class GoogleProtobuf(TestNode node) : Way(node)
             Kind.Map => items.Cast<byte[]>()
                 .ToDictionary(entry => (string)ReadField(entry, 1, new(Kind.Text))!, entry => ReadField(entry, 2, shape.Inner!)),
             _ when items.Count > 0 || shape.Kind == Kind.Optional || IsMessage(shape) => items.SingleOrDefault(),
-            _ => Read(new CodedInputStream(new byte[8]), shape),
+            _ => ReadValue(new CodedInputStream(new byte[8]), shape),
         };
     }
 
-    private static object Read(CodedInputStream from, Shape shape) => shape.Kind switch
+    private static object ReadValue(CodedInputStream from, Shape shape) => shape.Kind switch
     {
         _ when IsMessage(shape) => ReadMessage(shape, from.ReadBytes().ToByteArray()),
         Kind.Boolean => from.ReadBool(),

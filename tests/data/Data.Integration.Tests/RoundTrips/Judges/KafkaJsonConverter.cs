@@ -8,7 +8,7 @@ namespace Milena.Data.Integration.Tests.RoundTrips.Judges;
 /// <summary>Kafka's own JsonConverter, in Java. It takes part where <c>KAFKA_LIBS</c> is set.</summary>
 internal sealed class KafkaJsonConverter(TestNode node) : Way(node), IDisposable
 {
-    private readonly Process? _java = Start();
+    private readonly Process? _java = StartJavaIfConfigured();
 
     public override bool ReadsLooseJson => true;
 
@@ -31,7 +31,7 @@ internal sealed class KafkaJsonConverter(TestNode node) : Way(node), IDisposable
         _java?.Dispose();
     }
 
-    private static Process? Start()
+    private static Process? StartJavaIfConfigured()
     {
         if (Environment.GetEnvironmentVariable("KAFKA_LIBS") is not { Length: > 0 } libs)
         {

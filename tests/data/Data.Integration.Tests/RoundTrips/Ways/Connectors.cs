@@ -42,7 +42,7 @@ internal sealed class SourceFiles(TestNode node, string ending) : Converters(nod
             ["input.path"] = folder,
             ["topic"] = cell.Topic,
             ["empty.poll.wait.ms"] = "1",
-            ["value.schema"] = Trees.Json(Written(SchemaOf(cell.Row))),
+            ["value.schema"] = Trees.Json(ToSchemaSetting(SchemaOf(cell.Row))),
             ["csv.first.row.as.header"] = "true",
             ["csv.separator.char"] = ",",
             ["csv.file.charset"] = "UTF-8",
@@ -71,7 +71,7 @@ internal sealed class SourceFiles(TestNode node, string ending) : Converters(nod
         return [.. results];
     }
 
-    private static Dictionary<string, object?>? Written(Schema? schema)
+    private static Dictionary<string, object?>? ToSchemaSetting(Schema? schema)
     {
         if (schema is null)
         {
@@ -84,9 +84,9 @@ internal sealed class SourceFiles(TestNode node, string ending) : Converters(nod
             ["name"] = schema.Name,
             ["isOptional"] = schema.IsOptional,
             ["parameters"] = schema.Parameters.ToDictionary(parameter => parameter.Key, parameter => (object?)parameter.Value),
-            ["keySchema"] = Written(schema.KeySchema),
-            ["valueSchema"] = Written(schema.ValueSchema),
-            ["fieldSchemas"] = schema.Fields.ToDictionary(field => field.Name, field => (object?)Written(field.Schema)),
+            ["keySchema"] = ToSchemaSetting(schema.KeySchema),
+            ["valueSchema"] = ToSchemaSetting(schema.ValueSchema),
+            ["fieldSchemas"] = schema.Fields.ToDictionary(field => field.Name, field => (object?)ToSchemaSetting(field.Schema)),
         };
     }
 }
@@ -146,7 +146,7 @@ internal sealed class S3Objects(TestNode node, string format) : Converters(node)
             taken.ConvertAll(entry =>
                 new SinkRecord(new(cell.Topic, 0, entry.Index), null, null, entry.Data.Schema, entry.Data.Value, DateTimeOffset.UnixEpoch)),
             default);
-        var rows = await RowsOfAsync(await upload.Task.InTime());
+        var rows = await ReadRowsAsync(await upload.Task.InTime());
         Assert.Equal(taken.Count, rows.Count);
         taken.Zip(rows).ToList().ForEach(entry => results[entry.First.Index] = entry.Second);
         return results;
@@ -170,7 +170,7 @@ internal sealed class S3Objects(TestNode node, string format) : Converters(node)
             : bytes);
     }
 
-    private async Task<List<object?>> RowsOfAsync(byte[] bytes)
+    private async Task<List<object?>> ReadRowsAsync(byte[] bytes)
     {
         using var file = new MemoryStream(bytes);
         switch (format)

@@ -61,14 +61,14 @@ internal class Converters(TestNode node) : Way(node), IDisposable
 
     protected override async Task<object?> ReadAsync(Cell cell, byte[] bytes) => TreeOf((await ValueOfAsync(cell, bytes)).Value);
 
-    protected async Task<object?> BytesOfAsync(Cell cell, SchemaAndValue data) => await ConverterOf(cell).WriteAsync(cell.Topic, [], data, default);
+    protected async Task<object?> BytesOfAsync(Cell cell, SchemaAndValue data) => await GetOrStartConverter(cell).WriteAsync(cell.Topic, [], data, default);
 
     protected async Task<SchemaAndValue> ValueOfAsync(Cell cell, byte[] bytes)
     {
         Converter? converter;
         if (cell.Format != Format.Json)
         {
-            converter = ConverterOf(cell);
+            converter = GetOrStartConverter(cell);
         }
         else if (!_converters.TryGetValue(cell, out converter))
         {
@@ -102,7 +102,7 @@ internal class Converters(TestNode node) : Way(node), IDisposable
         return converter;
     }
 
-    private Converter ConverterOf(Cell cell) => _converters.GetOrAdd(cell.Format == Format.Plain ? cell.Shape : cell.Format, _ => Start(
+    private Converter GetOrStartConverter(Cell cell) => _converters.GetOrAdd(cell.Format == Format.Plain ? cell.Shape : cell.Format, _ => Start(
         (cell.Format, cell.Shape.Kind) switch
         {
             (Format.Avro, _) => new AvroConverter(),

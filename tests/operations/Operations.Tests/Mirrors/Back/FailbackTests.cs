@@ -36,7 +36,7 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         await Backlogs.WriteMixedAsync(Own, Name, rounds: 1);
 
         await Own.Admin.ReturnMirrorTopicsAsync(Name, [Name]);
-        await NoteAsync(Name, "The source is in sync");
+        await WaitForNoteAsync(Name, "The source is in sync");
         await using (var fresh = clusters.Own.CreateClient())
         {
             await Backlogs.SendAsync(fresh.Producer, Name, "added", count: 3, partition: 1);
@@ -47,7 +47,7 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         await using var open = await producer.BeginTransactionAsync();
         await Backlogs.SendAsync(producer, Name, "open");
         await Assert.ThrowsAsync<TimeoutException>(() => Own.Admin.HandBackMirrorTopicsAsync(Name, [Name], TimeSpan.Zero));
-        await NoteAsync(Name, "all transactions have ended");
+        await WaitForNoteAsync(Name, "all transactions have ended");
         await open.CommitAsync();
         await FinishAsync(Name);
 
@@ -72,8 +72,8 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         await Backlogs.SendAsync(Own.Producer, Name, "ours", partition: 1);
         await Backlogs.SendAsync(Source.Producer, Name, "theirs", partition: 1);
 
-        Assert.True((await NoteAsync(Name, $"{Name}-1: another writer has written to the source since the cutover, at offset 0")).IsWarning);
-        Assert.Contains("another writer", await RejectionAsync(Name), StringComparison.Ordinal);
+        Assert.True((await WaitForNoteAsync(Name, $"{Name}-1: another writer has written to the source since the cutover, at offset 0")).IsWarning);
+        Assert.Contains("another writer", await GetFailbackErrorAsync(Name), StringComparison.Ordinal);
 
         Assert.Equal(2, await Backlogs.EndOfAsync(Source, Name));
         await Backlogs.SendAsync(Own.Producer, Name, "still ours");
@@ -107,7 +107,7 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         await clusters.WhenCaughtUpAsync(name);
         await Own.Admin.SwitchMirrorAsync(name, [name], now: true, Wait.Timeout);
         await Backlogs.EndAsync(Own, name);
-        Assert.Contains("has yet to abort", await RejectionAsync(name), StringComparison.Ordinal);
+        Assert.Contains("has yet to abort", await GetFailbackErrorAsync(name), StringComparison.Ordinal);
         await Own.Admin.BeginMirrorSwitchAsync(name, [name], now: true, Wait.Timeout);
 
         await (commits ? open.CommitAsync() : open.AbortAsync());
@@ -115,7 +115,7 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
 
         if (commits)
         {
-            Assert.Contains("aborted a transaction at offset 1, and the source has something", await RejectionAsync(name), StringComparison.Ordinal);
+            Assert.Contains("aborted a transaction at offset 1, and the source has something", await GetFailbackErrorAsync(name), StringComparison.Ordinal);
             Assert.Equal(2, await Backlogs.EndOfAsync(Source, name));
         }
         else
@@ -136,7 +136,7 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         await Own.SendAsync(name, "small", "one");
         await Own.SendAsync(name, "large", new string('x', 200));
 
-        Assert.Contains(setting, await RejectionAsync(name), StringComparison.Ordinal);
+        Assert.Contains(setting, await GetFailbackErrorAsync(name), StringComparison.Ordinal);
         Assert.Equal(2, await Backlogs.EndOfAsync(Source, name));
 
         await SetAsync(right);
@@ -157,7 +157,7 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         await Backlogs.SendAsync(producer, Name, "committed");
         await transaction.CommitAsync();
 
-        Assert.Contains($"{KeyIndexes.ConditionalOnlySetting}=false", await RejectionAsync(Name), StringComparison.Ordinal);
+        Assert.Contains($"{KeyIndexes.ConditionalOnlySetting}=false", await GetFailbackErrorAsync(Name), StringComparison.Ordinal);
         Assert.Equal(2, await Backlogs.EndOfAsync(Source, Name));
 
         await SetAsync("false");
@@ -182,11 +182,11 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         const string Name = "back-deleted";
         await SwitchAsync(Name);
         await Backlogs.SendAsync(Own.Producer, Name, "ours", count: 3);
-        Assert.False((await NoteAsync(Name, "Failback may become impossible by retention from 2")).IsWarning);
+        Assert.False((await WaitForNoteAsync(Name, "Failback may become impossible by retention from 2")).IsWarning);
 
         await Own.Admin.DeleteRecordsAsync(new TopicPartition(Name, 0), before: 4);
 
-        Assert.Contains("the records from offset 2 to 3 were deleted here", await RejectionAsync(Name), StringComparison.Ordinal);
+        Assert.Contains("the records from offset 2 to 3 were deleted here", await GetFailbackErrorAsync(Name), StringComparison.Ordinal);
         Assert.Equal(2, await Backlogs.EndOfAsync(Source, Name));
     }
 
@@ -204,7 +204,7 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
 
         await Own.Admin.ReturnMirrorTopicsAsync(Name, [Name]);
 
-        await NoteAsync(Name, "The source is 12 behind");
+        await WaitForNoteAsync(Name, "The source is 12 behind");
 
         // The new setting brings a new supervisor, which begins at the checkpoint.
         await clusters.Own.WhenStoredAsync(Name, status => status.Topics[0].Description.Marks.GetValueOrDefault("back.0") == "3");
@@ -225,9 +225,9 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
 
     private async Task FinishAsync(string name) => await Own.Admin.HandBackMirrorTopicsAsync(name, [name], Wait.Timeout);
 
-    private async Task<string> RejectionAsync(string name) => (await Assert.ThrowsAsync<MirrorRejectedException>(() => FinishAsync(name))).Message;
+    private async Task<string> GetFailbackErrorAsync(string name) => (await Assert.ThrowsAsync<MirrorRejectedException>(() => FinishAsync(name))).Message;
 
-    private async Task<MirrorNote> NoteAsync(string name, string text)
+    private async Task<MirrorNote> WaitForNoteAsync(string name, string text)
     {
         return Find(await clusters.Own.WhenReportedAsync(name, RoundKinds.Back, status => Find(status) is not null))!;
 

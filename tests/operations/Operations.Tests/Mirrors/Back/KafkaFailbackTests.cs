@@ -28,15 +28,15 @@ public sealed class KafkaFailbackTests(TwoClusters clusters)
         await replays.OfATransactionThatTheSourceAbortsAsync("kafka-aborted");
         await replays.OfACompactedLogAsync("kafka-compacted", hasEpochs: true);
         await replays.OfALogThatLosesWhatHasFlowedBackAsync("kafka-gone", seed: 1);
-        await ThereAndBackAsync(source, servers, "kafka-whole");
+        await CutOverAndFailBackAsync(source, servers, "kafka-whole");
 
         await source.Admin.UpdateFeaturesAsync(new Dictionary<string, short> { ["transaction.version"] = 0 }, FeatureChange.SafeDowngrade);
         await Wait.UntilAsync(async () => !await SourceTransactions.HasEpochsAsync(source, CancellationToken.None), () => "the downgrade");
         await replays.OfACompactedLogAsync("older-compacted", hasEpochs: false);
-        await ThereAndBackAsync(source, servers, "older-whole");
+        await CutOverAndFailBackAsync(source, servers, "older-whole");
     }
 
-    private async Task ThereAndBackAsync(MilenaClient source, string servers, string name)
+    private async Task CutOverAndFailBackAsync(MilenaClient source, string servers, string name)
     {
         await source.Admin.CreateTopicAsync(name, 1);
         await Backlogs.EndAsync(source, name);

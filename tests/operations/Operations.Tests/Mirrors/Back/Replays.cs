@@ -12,7 +12,7 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
 {
     public async Task OfMixedBatchesAsync(string topic, bool hasEpochs)
     {
-        await using var source = await CreateAsync(topic);
+        await using var source = await CreateTopicsAndConnectAsync(topic);
         await Backlogs.WriteMixedAsync(own, topic);
 
         await Backlogs.ReplayAsync(own, source, topic, hasEpochs);
@@ -27,13 +27,13 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
 
     public async Task BySupervisorsThatDieAfterEachWriteAsync(string topic)
     {
-        await using var source = await CreateAsync(topic);
+        await using var source = await CreateTopicsAndConnectAsync(topic);
         await Backlogs.WriteMixedAsync(own, topic, rounds: 1);
         var deaths = 0;
 
         // A time-out that the source refuses would end every supervisor.
         var asked = new HashSet<(string?, int)>();
-        await using var dying = Dying((key, request) => key is ApiKey.Produce or ApiKey.EndTxn
+        await using var dying = ConnectCrashingClient((key, request) => key is ApiKey.Produce or ApiKey.EndTxn
             || (request is InitProducerIdRequest init && asked.Add((init.TransactionalId, init.TransactionTimeoutMs))));
         await Wait.UntilAsync(
             async () =>
@@ -58,7 +58,7 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
 
     public async Task BySupervisorsThatOverlapAsync(string topic, int rounds)
     {
-        await using var source = await CreateAsync(topic);
+        await using var source = await CreateTopicsAndConnectAsync(topic);
         await using var second = MilenaClient.Connect(sourceServers);
         await using var third = MilenaClient.Connect(sourceServers);
         await Backlogs.WriteMixedAsync(own, topic, rounds);
@@ -70,9 +70,9 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
 
     public async Task OfATransactionThatTheSourceAbortsAsync(string topic)
     {
-        await using var source = await CreateAsync(topic);
+        await using var source = await CreateTopicsAndConnectAsync(topic);
         await Backlogs.WriteMixedAsync(own, topic, rounds: 1);
-        await using var dying = Dying((_, request) => request is ProduceRequest { TransactionalId: not null });
+        await using var dying = ConnectCrashingClient((_, request) => request is ProduceRequest { TransactionalId: not null });
         var first = -1L;
         await Wait.UntilAsync(
             async () =>
@@ -99,7 +99,7 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
     public async Task OfALogThatLosesWhatHasFlowedBackAsync(string topic, int seed)
     {
         var random = new Random(seed);
-        await using var source = await CreateAsync(topic);
+        await using var source = await CreateTopicsAndConnectAsync(topic);
         await Backlogs.WriteOverlappingAsync(own, topic, random);
         var end = await Backlogs.EndOfAsync(own, topic);
         var committed = await Backlogs.ReadAsync(own, topic, end, committed: true);
@@ -119,7 +119,7 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
 
     public async Task OfACompactedLogAsync(string topic, bool hasEpochs)
     {
-        await using var source = await CreateAsync(topic);
+        await using var source = await CreateTopicsAndConnectAsync(topic);
         await Backlogs.WriteMixedAsync(own, topic, rounds: 1);
         using var builder = new RecordBatchBuilder { Codec = CompressionCodec.Lz4 };
         foreach (var (index, key) in "abcbdbe".Index())
@@ -137,7 +137,7 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
         await Wait.UntilAsync(
             async () =>
             {
-                found = await link.AtAsync(thinned, CancellationToken.None);
+                found = await link.FindBatchAtAsync(thinned, CancellationToken.None);
                 return found is { Header.RecordCount: 5 };
             },
             () => $"compaction of {found?.Header}");
@@ -149,7 +149,7 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
         await Backlogs.AssertSameAsync(own, source, topic);
     }
 
-    private async Task<MilenaClient> CreateAsync(string topic)
+    private async Task<MilenaClient> CreateTopicsAndConnectAsync(string topic)
     {
         var source = MilenaClient.Connect(sourceServers);
         await source.Admin.CreateTopicAsync(topic, 1);
@@ -159,7 +159,7 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
     }
 
     /// <summary>A client of the source whose supervisor is stopped before it gets the response to certain requests.</summary>
-    private MilenaClient Dying(Func<ApiKey, IRequestMessage, bool> diesAt)
+    private MilenaClient ConnectCrashingClient(Func<ApiKey, IRequestMessage, bool> diesAt)
     {
         return MilenaClient.Connect(new WatchedTransport { Responded = OnResponse }, sourceServers);
 

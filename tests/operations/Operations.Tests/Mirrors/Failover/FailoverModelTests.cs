@@ -46,7 +46,7 @@ public sealed class FailoverModelTests(ITestOutputHelper output)
     public Task Random_plans_keep_the_invariants_with_Milena_as_the_source()
     {
         Skip.IfNot(TestProfile.IsNightly, "Starts two clusters for each seed.");
-        return RunAsync(Plans(isSourceKafka: false), kafkaPort: null);
+        return RunAsync(SelectPlans(isSourceKafka: false), kafkaPort: null);
     }
 
     [SkippableFact]
@@ -55,10 +55,10 @@ public sealed class FailoverModelTests(ITestOutputHelper output)
         Skip.IfNot(TestProfile.IsNightly && KafkaProcess.Libraries is not null, "Starts Kafka: nightly, with KAFKA_LIBS.");
         string[] oneReplica = ["transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1"];
         using var kafka = new KafkaProcess([.. MilenaSite.BrokerSettings, .. oneReplica, KafkaProcess.LongSession]);
-        await RunAsync(Plans(isSourceKafka: true), kafka.Port);
+        await RunAsync(SelectPlans(isSourceKafka: true), kafka.Port);
     }
 
-    private static IEnumerable<(string Name, Plan Plan)> Plans(bool isSourceKafka)
+    private static IEnumerable<(string Name, Plan Plan)> SelectPlans(bool isSourceKafka)
     {
         if (Environment.GetEnvironmentVariable("PLAN") is { Length: > 0 } plans)
         {

@@ -82,7 +82,7 @@ internal sealed class MirrorOperator(Deployment deployment) : IDisposable
             }
             else if (IsReturning)
             {
-                await WhenCopiedAsync(topic.Name, await FlowEndsAsync(topic.Name), source);
+                await WhenCopiedAsync(topic.Name, await GetFailbackEndOffsetsAsync(topic.Name), source);
             }
         }
 
@@ -92,7 +92,7 @@ internal sealed class MirrorOperator(Deployment deployment) : IDisposable
 
     public async Task SwitchAsync(bool now)
     {
-        await Admin.SwitchMirrorAsync(Name, await TopicNamesAsync(), now, Wait.Timeout, Wait.Token());
+        await Admin.SwitchMirrorAsync(Name, await ListTopicNamesAsync(), now, Wait.Timeout, Wait.Token());
         deployment.Active = deployment.Target!;
         IsReturning = false;
         Link.Heal();
@@ -100,13 +100,13 @@ internal sealed class MirrorOperator(Deployment deployment) : IDisposable
 
     public async Task BackAsync()
     {
-        await Admin.ReturnMirrorTopicsAsync(Name, await TopicNamesAsync(), finish: false);
+        await Admin.ReturnMirrorTopicsAsync(Name, await ListTopicNamesAsync(), finish: false);
         IsReturning = true;
     }
 
     public async Task FinishAsync()
     {
-        await Admin.HandBackMirrorTopicsAsync(Name, await TopicNamesAsync(), Wait.Timeout);
+        await Admin.HandBackMirrorTopicsAsync(Name, await ListTopicNamesAsync(), Wait.Timeout);
         deployment.Active = deployment.Source;
         IsReturning = false;
     }
@@ -117,10 +117,10 @@ internal sealed class MirrorOperator(Deployment deployment) : IDisposable
 
     public void Dispose() => Link.Dispose();
 
-    private async Task<List<string>> TopicNamesAsync() => [.. (await DescribeTopicsAsync()).Select(topic => topic.Name)];
+    private async Task<List<string>> ListTopicNamesAsync() => [.. (await DescribeTopicsAsync()).Select(topic => topic.Name)];
 
     /// <summary>Records flow back up to the first open transaction. Offsets that compaction has emptied wait for the next batch.</summary>
-    private async Task<Dictionary<TopicPartition, long>> FlowEndsAsync(string topic)
+    private async Task<Dictionary<TopicPartition, long>> GetFailbackEndOffsetsAsync(string topic)
     {
         var isCompacted = topic == deployment.NameOf(Names.Stock);
         if (!isCompacted)

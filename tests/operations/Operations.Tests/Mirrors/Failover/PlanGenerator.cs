@@ -21,8 +21,8 @@ internal sealed class PlanGenerator
 
         // A cluster has one topic of schemas, and all seeds share the Kafka.
         string[] available = [.. Names.Services.Where(name => name != Names.Schemas || !isSourceKafka)];
-        var services = OneIn(2) ? [] : Some(available, _random.Next(1, 3));
-        _applications = [.. Some(Names.Clients, _random.Next(1, services.Length == 0 ? 4 : 2)), .. services];
+        var services = OneIn(2) ? [] : PickSeveral(available, _random.Next(1, 3));
+        _applications = [.. PickSeveral(Names.Clients, _random.Next(1, services.Length == 0 ? 4 : 2)), .. services];
         _inputs = [.. _applications.Select(Names.InputOf).Distinct()];
     }
 
@@ -93,7 +93,7 @@ internal sealed class PlanGenerator
         if (!OneIn(4))
         {
             AddLag();
-            Add([.. _inputs.Select(topic => Write(AnyProducer(), topic)), .. _applications.Select(application => $"Run {application}")]);
+            Add([.. _inputs.Select(topic => DrawWriteStep(PickProducer(), topic)), .. _applications.Select(application => $"Run {application}")]);
             AddWork(_random.Next(3));
         }
 
@@ -120,16 +120,16 @@ internal sealed class PlanGenerator
             switch (_random.Next(20))
             {
                 case < 6:
-                    Add(Write(AnyProducer(), Any(_inputs)));
+                    Add(DrawWriteStep(PickProducer(), PickOne(_inputs)));
                     break;
                 case < 10:
-                    Add($"Run {Any(_applications)}");
+                    Add($"Run {PickOne(_applications)}");
                     break;
                 case 10:
-                    Add($"{Any(["Commit", "Abort"])} {Any(Names.TransactionalProducers)}");
+                    Add($"{PickOne(["Commit", "Abort"])} {PickOne(Names.TransactionalProducers)}");
                     break;
                 case 11:
-                    Add($"Renew {Any([.. Names.IdempotentProducers, .. Names.TransactionalProducers])}");
+                    Add($"Renew {PickOne([.. Names.IdempotentProducers, .. Names.TransactionalProducers])}");
                     break;
                 case 12 when _phase != Phase.Stopped:
                     Add("Sync");
@@ -139,11 +139,11 @@ internal sealed class PlanGenerator
                     AddOneIn(3, true, "Heal");
                     break;
                 case 14 when _phase == Phase.Following && _applications.Intersect([Names.Group, Names.Share]).ToArray() is [_, ..] movable:
-                    Add($"Move {Any(movable)}");
+                    Add($"Move {PickOne(movable)}");
                     break;
                 // The tasks of a query with state are fixed when it starts, and the partitions of a topic while it flows back.
                 case 15 when _phase != Phase.Returning && !_applications.Contains(Names.Count):
-                    Add($"AddPartition {Any(_inputs)}");
+                    Add($"AddPartition {PickOne(_inputs)}");
                     break;
                 case 16:
                     AddRestart();
@@ -164,23 +164,23 @@ internal sealed class PlanGenerator
     private void AddLag()
     {
         string[] topics = [.. _inputs, .. _applications.Select(Names.OutputOf).OfType<string>()];
-        Add([.. Some(topics, _random.Next(1, 3)).Select(topic => $"Lag {topic} {Any([0, 0, 1, 3])}")]);
+        Add([.. PickSeveral(topics, _random.Next(1, 3)).Select(topic => $"Lag {topic} {PickOne([0, 0, 1, 3])}")]);
     }
 
     /// <summary>Never restarts Kafka, which all seeds share, or the source during a failback, which a crash may make impossible.</summary>
     private void AddRestart()
     {
         var isSource = _phase == Phase.Following && !_isSourceKafka && OneIn(3);
-        Add($"{Any(["Kill", "Restart"])} {(isSource ? "source" : "target")}");
+        Add($"{PickOne(["Kill", "Restart"])} {(isSource ? "source" : "target")}");
     }
 
     /// <summary>The second transaction stays open, and hides the end of the first from readers of committed records.</summary>
     private void AddOverlappingTransactions()
     {
-        var topic = _inputs.Contains(Names.Stock) ? Names.Stock : Any(_inputs);
+        var topic = _inputs.Contains(Names.Stock) ? Names.Stock : PickOne(_inputs);
         var first = Names.TransactionalProducers[0];
         var second = Names.TransactionalProducers[1];
-        Add(Write(first, topic), Write(second, topic), $"{Any(["Commit", "Abort", "Abort"])} {first}");
+        Add(DrawWriteStep(first, topic), DrawWriteStep(second, topic), $"{PickOne(["Commit", "Abort", "Abort"])} {first}");
         AddOneIn(1, _phase != Phase.Stopped, "Sync");
         AddOneIn(1, topic == Names.Stock, "Compact");
         if (OneIn(2))
@@ -193,15 +193,15 @@ internal sealed class PlanGenerator
     private void AddPurge()
     {
         AddOneIn(2, _phase == Phase.Following, $"Lag {Names.Repartition} 0");
-        Add(Write(Names.Plain, Names.Repartition));
+        Add(DrawWriteStep(Names.Plain, Names.Repartition));
         AddOneIn(1, _phase == Phase.Returning, "Sync");
         Add("Purge");
         _canGoBack &= _phase != Phase.Switched;
     }
 
-    private string Write(string producer, string topic) => $"Write {producer} {topic} {Any([1, 2, 5, 12, 40])}";
+    private string DrawWriteStep(string producer, string topic) => $"Write {producer} {topic} {PickOne([1, 2, 5, 12, 40])}";
 
-    private string AnyProducer() => Any([Names.Plain, .. Names.IdempotentProducers, .. Names.IdempotentProducers, .. Names.TransactionalProducers]);
+    private string PickProducer() => PickOne([Names.Plain, .. Names.IdempotentProducers, .. Names.IdempotentProducers, .. Names.TransactionalProducers]);
 
     private void Add(params string[] steps) => _steps.AddRange(steps.Select(Step.Parse));
 
@@ -215,7 +215,7 @@ internal sealed class PlanGenerator
 
     private bool OneIn(int cases) => _random.Next(cases) == 0;
 
-    private T Any<T>(T[] choices) => choices[_random.Next(choices.Length)];
+    private T PickOne<T>(T[] choices) => choices[_random.Next(choices.Length)];
 
-    private string[] Some(string[] choices, int count) => [.. choices.OrderBy(_ => _random.Next()).Take(count)];
+    private string[] PickSeveral(string[] choices, int count) => [.. choices.OrderBy(_ => _random.Next()).Take(count)];
 }

@@ -51,7 +51,7 @@ internal sealed class Scenario : IAsyncDisposable
             foreach (var (index, step) in plan.Steps.Index())
             {
                 place = $"step {index + 1}, {step}";
-                await scenario.TakeAsync(step);
+                await scenario.RunStepAsync(step);
             }
 
             place = "the last run of all applications";
@@ -82,11 +82,11 @@ internal sealed class Scenario : IAsyncDisposable
             await _topics.CreateAsync(topic);
         }
 
-        await ForAllAsync(application => application.CreateAsync());
+        await ForEachApplicationAsync(application => application.CreateAsync());
         await StartMirrorAsync();
     }
 
-    private Task TakeAsync(Step step) => step.Kind switch
+    private Task RunStepAsync(Step step) => step.Kind switch
     {
         StepKind.Write => _writers.WriteAsync(step.Subject, _deployment.NameOf(step.Arguments[1]), step.Count),
         StepKind.Commit or StepKind.Abort => _writers.EndTransactionAsync(step.Subject, commit: step.Kind == StepKind.Commit),
@@ -103,9 +103,9 @@ internal sealed class Scenario : IAsyncDisposable
         StepKind.Kill or StepKind.Restart => RestartAsync(step),
         StepKind.LoseSource => Mirror.LoseSourceAsync(),
         StepKind.Switch => SwitchAsync(),
-        StepKind.Force => Mirror.IsReturning ? CloseWayBackAsync() : ForceAsync(),
+        StepKind.Force => Mirror.IsReturning ? CancelFailbackAsync() : ForceCutoverAsync(),
         StepKind.Back => Mirror.BackAsync(),
-        StepKind.Finish => FinishAsync(),
+        StepKind.Finish => FinishFailbackAsync(),
         StepKind.Stop => Mirror.StopAsync(),
         StepKind.Mirror => MirrorAgainAsync(),
         _ => throw new UnreachableException(),
@@ -126,7 +126,7 @@ internal sealed class Scenario : IAsyncDisposable
     private async Task MirrorAgainAsync()
     {
         await _writers.CommitAllAsync();
-        await ForAllAsync(application => application.Service is null ? Task.CompletedTask : RunAsync(application));
+        await ForEachApplicationAsync(application => application.Service is null ? Task.CompletedTask : RunAsync(application));
         Mirror.Dispose();
         _deployment.Source = _deployment.Active;
         await StartMirrorAsync();
@@ -153,14 +153,14 @@ internal sealed class Scenario : IAsyncDisposable
         var isFollowing = _deployment.Active == _deployment.Source;
         if (isFollowing)
         {
-            await ForAllAsync(application => application.DrainAsync());
+            await ForEachApplicationAsync(application => application.DrainAsync());
         }
 
         // A position waits for the end of a transaction that may hold its results.
         var copiesAll = isFollowing && !Mirror.Link.IsLagging && !History.HasOpenTransaction;
         if (copiesAll)
         {
-            await ForAllAsync(application => application.MarkCopiedAsync());
+            await ForEachApplicationAsync(application => application.MarkCopiedAsync());
         }
 
         await Mirror.SyncAsync();
@@ -173,7 +173,7 @@ internal sealed class Scenario : IAsyncDisposable
     private async Task AddPartitionAsync(string topic)
     {
         await _topics.AddPartitionAsync(topic);
-        await ForAllAsync(application => application.Input == topic ? application.NoticePartitionsAsync() : Task.CompletedTask);
+        await ForEachApplicationAsync(application => application.Input == topic ? application.NoticePartitionsAsync() : Task.CompletedTask);
     }
 
     private async Task PurgeAsync()
@@ -200,17 +200,17 @@ internal sealed class Scenario : IAsyncDisposable
     {
         Mirror.Link.Heal();
         await _writers.CommitAllAsync();
-        await ForAllAsync(application => application.StopAtSourceAsync());
+        await ForEachApplicationAsync(application => application.StopAtSourceAsync());
         await Mirror.SwitchAsync(now: false);
         await CheckLogsAsync(_deployment.Active);
-        await ForAllAsync(application => application.StartAtTargetAsync(isForced: false));
+        await ForEachApplicationAsync(application => application.StartAtTargetAsync(isForced: false));
     }
 
-    private async Task ForceAsync()
+    private async Task ForceCutoverAsync()
     {
         if (!Mirror.IsSourceLost)
         {
-            await ForAllAsync(application => application.StopAtSourceAsync());
+            await ForEachApplicationAsync(application => application.StopAtSourceAsync());
         }
 
         var topics = await Mirror.DescribeTopicsAsync();
@@ -227,11 +227,11 @@ internal sealed class Scenario : IAsyncDisposable
         }
 
         await CheckLogsAsync(_deployment.Active);
-        await ForAllAsync(application => application.StartAtTargetAsync(isForced: true));
+        await ForEachApplicationAsync(application => application.StartAtTargetAsync(isForced: true));
     }
 
     /// <summary>A forced switch of topics that flow back loses nothing, and moves no application.</summary>
-    private async Task CloseWayBackAsync()
+    private async Task CancelFailbackAsync()
     {
         await _writers.CommitAllAsync();
         await Mirror.SwitchAsync(now: true);
@@ -239,7 +239,7 @@ internal sealed class Scenario : IAsyncDisposable
         await CheckLogsAsync(_deployment.Active);
     }
 
-    private async Task FinishAsync()
+    private async Task FinishFailbackAsync()
     {
         await _writers.CommitAllAsync();
         await Mirror.FinishAsync();
@@ -262,7 +262,7 @@ internal sealed class Scenario : IAsyncDisposable
 
         await Task.WhenAll(_applications.Select(application => application.RunAsync()));
         await CheckLogsAsync(_deployment.Active);
-        await ForAllAsync(application => application.CheckAsync());
+        await ForEachApplicationAsync(application => application.CheckAsync());
         History.IdsAreGivenOnce("producer", _writers.ProducerIds);
     }
 
@@ -281,7 +281,7 @@ internal sealed class Scenario : IAsyncDisposable
 
     private Application Find(string name) => _applications.Single(application => application.Name == name);
 
-    private async Task ForAllAsync(Func<Application, Task> action)
+    private async Task ForEachApplicationAsync(Func<Application, Task> action)
     {
         foreach (var application in _applications)
         {

@@ -42,17 +42,17 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await clusters.Own.RunRoundAsync(_name);
         await SendAsync(Own, _name, 5);
         await CommitAsync(Own, 15, isShare);
-        await clusters.Own.WhenRoundsYieldAsync(_name, MirrorEvents.Groups, () => OffsetAsync(Source, isShare), offset => offset == 15);
-        await RoundAsync();
+        await clusters.Own.WhenRoundsYieldAsync(_name, MirrorEvents.Groups, () => GetOffsetAsync(Source, isShare), offset => offset == 15);
+        await RunGroupsRoundAsync();
 
-        await ForceAsync(_name);
+        await ForceCutoverAsync(_name);
         if (withNewSupervisor)
         {
             await Own.Admin.ChangeMirrorAsync(_name, new Dictionary<string, string?> { ["groups.wait.ms"] = "20000" });
         }
 
-        await RoundAsync();
-        Assert.Equal(15, await OffsetAsync(Own, isShare));
+        await RunGroupsRoundAsync();
+        Assert.Equal(15, await GetOffsetAsync(Own, isShare));
     }
 
     [Fact]
@@ -70,9 +70,9 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await SendAsync(Own, _name, 4);
         await CommitAsync(Source, 16);
         await CommitAsync(Own, 15, group: $"{_name}-here");
-        await RoundAsync();
-        Assert.Equal((12, 12), (await OffsetAsync(Own), await OffsetAsync(Source, group: $"{_name}-here")));
-        await ForceAsync(_name);
+        await RunGroupsRoundAsync();
+        Assert.Equal((12, 12), (await GetOffsetAsync(Own), await GetOffsetAsync(Source, group: $"{_name}-here")));
+        await ForceCutoverAsync(_name);
     }
 
     [Fact]
@@ -87,41 +87,41 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
 
         await CommitAsync(Source, 7);
 
-        Assert.Equal(7, await clusters.Own.WhenRoundsYieldAsync(_name, MirrorEvents.Groups, () => OffsetAsync(Own), offset => offset == 7));
+        Assert.Equal(7, await clusters.Own.WhenRoundsYieldAsync(_name, MirrorEvents.Groups, () => GetOffsetAsync(Own), offset => offset == 7));
     }
 
     [Fact]
     public async Task A_planned_switch_takes_the_last_offsets_although_another_topic_lags()
     {
         await StartAsync("p-planned", ("groups.writers", "p-planned"));
-        await LagAsync(Output);
+        await PauseTopicAsync(Output);
         await clusters.Own.RunRoundAsync(_name);
         await SendAsync(Source, Output, 1);
         await CommitAsync(Source, 7);
-        await RoundAsync();
+        await RunGroupsRoundAsync();
 
         await clusters.SwitchAsync(_name, _name);
-        await RoundAsync();
+        await RunGroupsRoundAsync();
 
-        Assert.Equal(7, await OffsetAsync(Own));
-        await ForceAsync(Output);
+        Assert.Equal(7, await GetOffsetAsync(Own));
+        await ForceCutoverAsync(Output);
     }
 
     [Fact]
     public async Task A_share_group_with_a_member_gets_the_first_records_after_a_forced_switch()
     {
         await StartAsync("p-share");
-        await LagAsync(_name);
+        await PauseTopicAsync(_name);
         await SendAsync(Source, _name, 20);
         await CommitAsync(Source, 30, isShare: true);
         await using var consumer = Own.CreateShareConsumer<string, string>([_name], _name);
         var first = consumer.NextBatchAsync(_timeout).AsTask();
         await WhenStableAsync();
-        var drill = await DrillAsync();
+        var drill = await RunDrillAsync();
         Assert.Equal(new("share group", _name, Input, 30, 10, null, new(10, 29)), Assert.Single(drill.Positions));
         Assert.Equal(new OffsetSpan(10, 29), drill.Partitions.Single(gap => gap.Partition == Input).MissingOffsets);
 
-        await ForceAsync(_name);
+        await ForceCutoverAsync(_name);
         await SendAsync(Own, _name, 31);
         Assert.Equal(10, (await first)[0].Offset);
     }
@@ -130,15 +130,15 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     public async Task A_consumer_that_waits_beyond_the_end_continues_at_the_end_of_a_forced_switch()
     {
         await StartAsync("p-waits");
-        await LagAsync(_name);
+        await PauseTopicAsync(_name);
         await CommitAsync(Source, 13);
         await using var consumer = Own.CreateConsumer<string, string>(
             [_name], _name, new() { GroupProtocol = GroupProtocol.Consumer, OffsetReset = OffsetReset.Earliest });
         var first = consumer.NextAsync(_timeout).AsTask();
         await WhenStableAsync();
-        await Wait.WhenAsync(clusters.Own.NextChangeAsync, () => OffsetAsync(Own), offset => offset == 13);
+        await Wait.WhenAsync(clusters.Own.NextChangeAsync, () => GetOffsetAsync(Own), offset => offset == 13);
 
-        await ForceAsync(_name);
+        await ForceCutoverAsync(_name);
         await SendAsync(Own, _name, 5);
         Assert.Equal(10, (await first).Offset);
     }
@@ -169,31 +169,31 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await using var producer = CreateProducer();
         await ProcessAsync(producer, upTo: 4);
         await clusters.Own.WhenCopiedAsync(Output, end: 2);
-        await RoundAsync();
+        await RunGroupsRoundAsync();
 
-        await LagAsync(Output);
+        await PauseTopicAsync(Output);
         await ProcessAsync(producer, upTo: 9);
         await CommitAsync(Source, 9, group: $"{_name}-reader");
-        await RoundAsync();
+        await RunGroupsRoundAsync();
         Assert.Contains(
             (await clusters.Own.StatusAsync(_name)).Rounds.SelectMany(round => round.Notes),
             note => note.Subject == $"group {_name}" && note.Text.Contains($"{Output}-0 up to offset 3", StringComparison.Ordinal));
         Assert.Equal(
             [new("group", _name, Input, 9, 4, new(4, 8), null), new DrilledPosition("group", $"{_name}-reader", Input, 9, 9, null, null)],
-            (await DrillAsync()).Positions);
+            (await RunDrillAsync()).Positions);
 
         // A tool that asks as consumers do gets the source's offset. That must not outlast the switch.
         await using var tool = Own.CreateConsumer<string, string>(_name);
         Assert.Equal(9, Assert.Single(await tool.CommittedAsync([Input], _timeout)).Value.Offset);
         await (lost?.KillAsync() ?? Task.CompletedTask);
-        await ForceAsync(_name, Output);
+        await ForceCutoverAsync(_name, Output);
         if (lost is null)
         {
-            await RoundAsync();
+            await RunGroupsRoundAsync();
             Assert.Equal(4, Assert.Single(await tool.CommittedAsync([Input], _timeout)).Value.Offset);
         }
 
-        Assert.Equal((4, 9), (await OffsetAsync(Own), await OffsetAsync(Own, group: $"{_name}-reader")));
+        Assert.Equal((4, 9), (await GetOffsetAsync(Own), await GetOffsetAsync(Own, group: $"{_name}-reader")));
     }
 
     [Fact]
@@ -205,16 +205,16 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await using var open = await producer.BeginTransactionAsync();
         await producer.SendAsync(Output, null, "result"u8.ToArray());
         await clusters.Own.WhenCopiedAsync(Output, end: 3);
-        await RoundAsync();
-        Assert.Equal(4, await OffsetAsync(Own));
-        Assert.Equal(2, (await DrillAsync()).Partitions.Single(gap => gap.Partition.Topic == Output).AbortedFrom);
+        await RunGroupsRoundAsync();
+        Assert.Equal(4, await GetOffsetAsync(Own));
+        Assert.Equal(2, (await RunDrillAsync()).Partitions.Single(gap => gap.Partition.Topic == Output).AbortedFrom);
 
-        await LagAsync(Output);
-        await open.AddOffsetsAsync(new ConsumerGroupMetadata(_name, -1, "", null), At(9));
+        await PauseTopicAsync(Output);
+        await open.AddOffsetsAsync(new ConsumerGroupMetadata(_name, -1, "", null), CreateInputOffsets(9));
         await open.CommitAsync();
-        var switched = await ForceAsync(_name, Output);
-        await RoundAsync();
-        Assert.Equal(4, await OffsetAsync(Own));
+        var switched = await ForceCutoverAsync(_name, Output);
+        await RunGroupsRoundAsync();
+        Assert.Equal(4, await GetOffsetAsync(Own));
         Assert.Contains("aborted in partition 0, from offset 2.", switched.Single(topic => topic.Name == Output).Note, StringComparison.Ordinal);
     }
 
@@ -226,11 +226,11 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     public async Task Results_without_transactions_hold_back_only_groups_that_are_known_to_write(string kind, string metadata, long expected)
     {
         await StartAsync($"p-{kind}", ("groups.writers", ".*writer"));
-        await LagAsync(Output);
+        await PauseTopicAsync(Output);
         await SendAsync(Source, Output, 3);
-        (await Source.Admin.AlterGroupOffsetsAsync(_name, At(8, metadata))).ThrowIfFailed();
-        await RoundAsync();
-        Assert.Equal(expected, await OffsetAsync(Own));
+        (await Source.Admin.AlterGroupOffsetsAsync(_name, CreateInputOffsets(8, metadata))).ThrowIfFailed();
+        await RunGroupsRoundAsync();
+        Assert.Equal(expected, await GetOffsetAsync(Own));
 
         await Own.Admin.ResumeMirrorAsync(_name, [Output]);
         await clusters.SwitchAsync(_name, Output);
@@ -244,20 +244,20 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         const string Group = "_confluent-ksql-default_query_CSAS_OUT_1";
         var offsets = new QueryOffsets();
         Assert.Equal((true, null), await CopyAsync(2));
-        await LagAsync(Output);
+        await PauseTopicAsync(Output);
         await SendAsync(Source, Output, 3);
         Assert.False((await CopyAsync(5)).IsSet);
-        Assert.Equal(new("query", "CSAS_OUT_1", Input, 5, 2, new(2, 4), null), Assert.Single((await DrillAsync()).Positions));
+        Assert.Equal(new("query", "CSAS_OUT_1", Input, 5, 2, new(2, 4), null), Assert.Single((await RunDrillAsync()).Positions));
 
         await Own.Admin.ResumeMirrorAsync(_name, [Output]);
         await clusters.Own.WhenCopiedAsync(Output, end: 3);
         await offsets.CutAsync(Context(), [], _timeout);
-        Assert.Equal(5, await OffsetAsync(Own, group: Group));
+        Assert.Equal(5, await GetOffsetAsync(Own, group: Group));
 
-        await ForceAsync(Output);
+        await ForceCutoverAsync(Output);
         await SendAsync(Source, Output, 4);
         Assert.True((await CopyAsync(9)).IsSet);
-        Assert.Equal(5, await OffsetAsync(Own, group: Group));
+        Assert.Equal(5, await GetOffsetAsync(Own, group: Group));
 
         MirrorContext Context() => clusters.Own.RunningNodes().Single().Context.Get<MirrorsService>().FindContext(_name)!;
 
@@ -269,7 +269,7 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     public async Task An_application_of_the_streams_library_without_state_waits_for_its_results()
     {
         await StartAsync("p-library");
-        await LagAsync(Output);
+        await PauseTopicAsync(Output);
         var builder = new StreamsBuilder();
         builder.Stream<string, string>(_name).To(Output);
         await using (builder.Start(Source, _name))
@@ -277,8 +277,8 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
             await _source.WhenCopiedAsync(Output, end: 10);
         }
 
-        await RoundAsync();
-        Assert.Equal((10, 0), (await OffsetAsync(Source), await OffsetAsync(Own)));
+        await RunGroupsRoundAsync();
+        Assert.Equal((10, 0), (await GetOffsetAsync(Source), await GetOffsetAsync(Own)));
     }
 
     [Theory]
@@ -288,12 +288,12 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     {
         await StartAsync(name);
         var subscriptions = await AddTopicAsync(suffix);
-        await LagAsync(subscriptions.Topic);
+        await PauseTopicAsync(subscriptions.Topic);
         await SendAsync(Source, subscriptions.Topic, 3);
         await CommitAsync(input: 8, subscriptions, 0);
 
-        await RoundAsync();
-        Assert.Equal(0, await OffsetAsync(Own));
+        await RunGroupsRoundAsync();
+        Assert.Equal(0, await GetOffsetAsync(Own));
     }
 
     [Fact]
@@ -301,15 +301,15 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     {
         await StartAsync("p-stays", ("groups.writers", "p-stays"));
         var other = await AddTopicAsync("other");
-        await LagAsync(Output);
+        await PauseTopicAsync(Output);
         await SendAsync(Source, Output, 1);
         await CommitAsync(Source, 7);
-        await RoundAsync();
+        await RunGroupsRoundAsync();
 
         await clusters.SwitchAsync(_name, other.Topic);
-        await RoundAsync();
+        await RunGroupsRoundAsync();
 
-        Assert.Equal(0, await OffsetAsync(Own));
+        Assert.Equal(0, await GetOffsetAsync(Own));
     }
 
     [Theory]
@@ -321,20 +321,20 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         if (isPaused)
         {
             await CommitAsync(Source, 4);
-            await RoundAsync();
+            await RunGroupsRoundAsync();
             await clusters.PauseAsync(_name);
         }
 
-        await LagAsync(Output);
+        await PauseTopicAsync(Output);
         await SendAsync(Source, Output, 1);
         await CommitAsync(Source, 9);
-        await RoundAsync();
+        await RunGroupsRoundAsync();
         await using var tool = Own.CreateConsumer<string, string>(_name);
         Assert.Equal(9, Assert.Single(await tool.CommittedAsync([Input], _timeout)).Value.Offset);
 
-        await ForceAsync(_name, Output);
+        await ForceCutoverAsync(_name, Output);
 
-        Assert.Equal(isPaused ? 4 : 0, await OffsetAsync(Own));
+        Assert.Equal(isPaused ? 4 : 0, await GetOffsetAsync(Own));
     }
 
     [Theory]
@@ -350,19 +350,19 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         }
 
         await RepartitionAsync(records: isPointKnown ? 8 : 10, input: 10, read: 5);
-        Assert.Equal(10, await OffsetAsync(Own));
-        await LagAsync(Output);
+        Assert.Equal(10, await GetOffsetAsync(Own));
+        await PauseTopicAsync(Output);
         await SendAsync(Source, Output, 5);
         await CommitAsync(input: 10, repartition, 10);
         await Source.Admin.DeleteRecordsAsync(repartition, before: 10);
         await SendAsync(Source, repartition.Topic, 1);
         await clusters.Own.WhenLeaderHasAsync(repartition.Topic, leader => leader.StartOffset == 10);
-        await RoundAsync();
-        var notes = (await DrillAsync()).Notes;
+        await RunGroupsRoundAsync();
+        var notes = (await RunDrillAsync()).Notes;
 
-        await ForceAsync(_name, Output, repartition.Topic);
+        await ForceCutoverAsync(_name, Output, repartition.Topic);
 
-        Assert.Equal(isPointKnown ? 2 : 10, await OffsetAsync(Own));
+        Assert.Equal(isPointKnown ? 2 : 10, await GetOffsetAsync(Own));
         Assert.Equal(!isPointKnown, notes.Any(note => note.Note.Text.Contains($"deleted from {repartition.Topic}", StringComparison.Ordinal)));
 
         async Task RepartitionAsync(int records, long input, long read)
@@ -370,7 +370,7 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
             await SendAsync(Source, repartition.Topic, records);
             await clusters.Own.WhenCopiedAsync(repartition.Topic, end: input);
             await CommitAsync(input, repartition, read);
-            await RoundAsync();
+            await RunGroupsRoundAsync();
         }
     }
 
@@ -382,18 +382,18 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await Own.Admin.ReturnMirrorTopicsAsync(_name, [_name, Output], finish: false);
         await clusters.Own.RunRoundAsync(_name, RoundKinds.Back);
         await CommitAsync(Own, 4);
-        await clusters.Own.WhenRoundsYieldAsync(_name, MirrorEvents.Groups, () => OffsetAsync(Source), offset => offset == 4);
-        await LagAsync(Output);
+        await clusters.Own.WhenRoundsYieldAsync(_name, MirrorEvents.Groups, () => GetOffsetAsync(Source), offset => offset == 4);
+        await PauseTopicAsync(Output);
         await clusters.Own.RunRoundAsync(_name, RoundKinds.Back);
 
         await SendAsync(Own, Output, 5);
         await CommitAsync(Own, 9);
-        await RoundAsync();
-        Assert.Equal(4, await OffsetAsync(Source));
+        await RunGroupsRoundAsync();
+        Assert.Equal(4, await GetOffsetAsync(Source));
 
         await Own.Admin.ResumeMirrorAsync(_name, [Output]);
-        await clusters.Own.WhenRoundsYieldAsync(_name, MirrorEvents.Groups, () => OffsetAsync(Source), offset => offset == 9);
-        await ForceAsync(_name, Output);
+        await clusters.Own.WhenRoundsYieldAsync(_name, MirrorEvents.Groups, () => GetOffsetAsync(Source), offset => offset == 9);
+        await ForceCutoverAsync(_name, Output);
     }
 
     [Theory]
@@ -408,8 +408,8 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
 
         await Own.Admin.ReturnMirrorTopicsAsync(_name, [_name], finish: false);
 
-        await clusters.Own.WhenRoundsYieldAsync(_name, MirrorEvents.Groups, () => OffsetAsync(Source), offset => offset == 3);
-        await ForceAsync(_name);
+        await clusters.Own.WhenRoundsYieldAsync(_name, MirrorEvents.Groups, () => GetOffsetAsync(Source), offset => offset == 3);
+        await ForceCutoverAsync(_name);
     }
 
     [Fact]
@@ -425,20 +425,20 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
 
         await clusters.Own.WhenReportedAsync(_name, MirrorEvents.Groups, status => status.Rounds.SelectMany(round => round.Notes)
             .Any(note => note.Subject == $"group {_name}" && note.Text.Contains($"{Output}-0 up to offset 4", StringComparison.Ordinal)));
-        Assert.Equal(-1, await OffsetAsync(Source));
-        await ForceAsync(_name, Output);
+        Assert.Equal(-1, await GetOffsetAsync(Source));
+        await ForceCutoverAsync(_name, Output);
     }
 
     [Fact]
     public async Task A_forced_cutover_reports_the_records_that_only_an_offset_proves()
     {
         await StartAsync("p-proves");
-        await LagAsync(_name);
+        await PauseTopicAsync(_name);
         await SendAsync(Source, _name, 20);
         await CommitAsync(Source, 30);
-        await RoundAsync();
+        await RunGroupsRoundAsync();
 
-        var topic = Assert.Single(await ForceAsync(_name));
+        var topic = Assert.Single(await ForceCutoverAsync(_name));
 
         Assert.Contains("At least 20 are missing, in partition 0: offsets 10 to 29.", topic.Note, StringComparison.Ordinal);
     }
@@ -483,13 +483,13 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     {
         await using var transaction = await producer.BeginTransactionAsync();
         var result = await producer.SendAsync(Output, null, "result"u8.ToArray());
-        await transaction.AddOffsetsAsync(new ConsumerGroupMetadata(_name, -1, "", null), At(upTo));
+        await transaction.AddOffsetsAsync(new ConsumerGroupMetadata(_name, -1, "", null), CreateInputOffsets(upTo));
         await transaction.CommitAsync();
         await _source.WhenLeaderHasAsync(Output, leader => leader.LastStableOffset > result.Offset + 1);
         (await Source.Admin.ListGroupOffsetsAsync([_name], requireStable: true)).ThrowIfFailed();
     }
 
-    private Dictionary<TopicPartition, CommittedOffset> At(long offset, string metadata = "") => new() { [Input] = new(offset, metadata) };
+    private Dictionary<TopicPartition, CommittedOffset> CreateInputOffsets(long offset, string metadata = "") => new() { [Input] = new(offset, metadata) };
 
     private async Task CommitAsync(MilenaClient cluster, long offset, bool isShare = false, string? group = null)
     {
@@ -500,12 +500,12 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         }
         else
         {
-            (await cluster.Admin.AlterGroupOffsetsAsync(group ?? _name, At(offset))).ThrowIfFailed();
+            (await cluster.Admin.AlterGroupOffsetsAsync(group ?? _name, CreateInputOffsets(offset))).ThrowIfFailed();
         }
     }
 
     /// <returns>-1 for none.</returns>
-    private async Task<long> OffsetAsync(MilenaClient cluster, bool isShare = false, string? group = null)
+    private async Task<long> GetOffsetAsync(MilenaClient cluster, bool isShare = false, string? group = null)
     {
         var offsets = isShare
             ? (await cluster.Admin.ListShareOffsetsAsync([_name]))[_name]
@@ -518,12 +518,12 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         async () => (await Own.Admin.ListGroupsAsync()).Any(group => (group.Id, group.State) == (_name, "Stable")),
         isStable => isStable);
 
-    private Task LagAsync(string topic) => Own.Admin.PauseMirrorAsync(_name, [topic]);
+    private Task PauseTopicAsync(string topic) => Own.Admin.PauseMirrorAsync(_name, [topic]);
 
-    private Task RoundAsync() => clusters.Own.RunRoundAsync(_name, MirrorEvents.Groups);
+    private Task RunGroupsRoundAsync() => clusters.Own.RunRoundAsync(_name, MirrorEvents.Groups);
 
-    private Task<MirrorDrill> DrillAsync() => MirrorDrill.RunAsync(Own, _name);
+    private Task<MirrorDrill> RunDrillAsync() => MirrorDrill.RunAsync(Own, _name);
 
-    private Task<IReadOnlyList<MirrorTopic>> ForceAsync(params string[] topics) =>
+    private Task<IReadOnlyList<MirrorTopic>> ForceCutoverAsync(params string[] topics) =>
         Own.Admin.SwitchMirrorAsync(_name, topics, now: true, Wait.Timeout);
 }

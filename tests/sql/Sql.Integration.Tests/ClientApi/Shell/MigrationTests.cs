@@ -36,9 +36,9 @@ public sealed partial class MigrationTests : IAsyncLifetime
     [Fact]
     public async Task Versions_run_once_and_in_their_order()
     {
-        await WriteAsync("make widgets", "CREATE STREAM ${name};");
-        await WriteAsync("more, and \"better\"", "CREATE STREAM b; -- last\n");
-        Assert.Equal(["V000001__make_widgets.sql", "V000002__more_and_better_.sql"], Files().Select(Path.GetFileName));
+        await CreateMigrationAsync("make widgets", "CREATE STREAM ${name};");
+        await CreateMigrationAsync("more, and \"better\"", "CREATE STREAM b; -- last\n");
+        Assert.Equal(["V000001__make_widgets.sql", "V000002__more_and_better_.sql"], ListMigrationFiles().Select(Path.GetFileName));
         Assert.Equal(ExitCodes.Success, await RunAsync("apply", "--next", "--define", "other=b", "--define", "name=a"));
         Assert.Equal(["CREATE STREAM a;"], _statements);
         Assert.Equal(ExitCodes.Success, await RunAsync("apply"));
@@ -55,7 +55,7 @@ public sealed partial class MigrationTests : IAsyncLifetime
     [Fact]
     public async Task A_server_without_a_history_has_no_version()
     {
-        await WriteAsync("first", "CREATE STREAM a;");
+        await CreateMigrationAsync("first", "CREATE STREAM a;");
         Assert.Equal(ExitCodes.Success, await RunAsync("info"));
         Assert.Matches("The server has version <none>.*1 +. first +. PENDING", _output.ToString().ReplaceLineEndings(" "));
         Assert.Equal(ExitCodes.Success, await RunAsync("validate"));
@@ -64,14 +64,14 @@ public sealed partial class MigrationTests : IAsyncLifetime
     [Fact]
     public async Task A_version_that_fails_is_noted_and_can_run_again()
     {
-        await WriteAsync("first", "CREATE STREAM a;");
-        await WriteAsync("second", "CREATE broken;");
+        await CreateMigrationAsync("first", "CREATE STREAM a;");
+        await CreateMigrationAsync("second", "CREATE broken;");
         Assert.Equal(ExitCodes.Failure, await RunAsync("apply"));
         Assert.Contains("broken means nothing", _errors.ToString(), StringComparison.Ordinal);
         Assert.Equal(
-            ("ERROR", $"{Files()[1]}, line 1: broken means nothing"),
+            ("ERROR", $"{ListMigrationFiles()[1]}, line 1: broken means nothing"),
             (_history["2"].GetProperty("STATE").GetString(), _history["2"].GetProperty("ERROR_REASON").GetString()));
-        await File.WriteAllTextAsync(Files()[1], "CREATE STREAM b;");
+        await File.WriteAllTextAsync(ListMigrationFiles()[1], "CREATE STREAM b;");
         Assert.Equal(ExitCodes.Success, await RunAsync("apply"));
         Assert.Equal(["CREATE STREAM a;", "CREATE STREAM b;"], _statements);
     }
@@ -79,13 +79,13 @@ public sealed partial class MigrationTests : IAsyncLifetime
     [Fact]
     public async Task A_file_that_changed_after_it_ran_stops_everything()
     {
-        await WriteAsync("first", "CREATE STREAM a;");
+        await CreateMigrationAsync("first", "CREATE STREAM a;");
         Assert.Equal(ExitCodes.Success, await RunAsync("apply"));
         Assert.Equal(ExitCodes.Success, await RunAsync("validate"));
         // MD5 of the file, as md5sum prints it and ksqlDB's tool writes it.
         Assert.Equal("5351504074de285c10ec44d15efd17b8", _history["1"].GetProperty("CHECKSUM").GetString());
-        await File.AppendAllTextAsync(Files()[0], " ");
-        await WriteAsync("second", "CREATE STREAM b;");
+        await File.AppendAllTextAsync(ListMigrationFiles()[0], " ");
+        await CreateMigrationAsync("second", "CREATE STREAM b;");
         Assert.Equal(ExitCodes.Failure, await RunAsync("validate"));
         Assert.Equal(ExitCodes.Failure, await RunAsync("apply"));
         Assert.Contains("was changed after it ran", _errors.ToString(), StringComparison.Ordinal);
@@ -95,7 +95,7 @@ public sealed partial class MigrationTests : IAsyncLifetime
     [Fact]
     public async Task A_dry_run_shows_the_statements_alone()
     {
-        await WriteAsync("first", "CREATE STREAM a;");
+        await CreateMigrationAsync("first", "CREATE STREAM a;");
         await File.WriteAllTextAsync(Path.Combine(_folder, "migrations", "notes.sql"), "");
         Assert.Equal(ExitCodes.Success, await RunAsync("apply", "--dry-run"));
         Assert.Contains("CREATE STREAM a;", _output.ToString(), StringComparison.Ordinal);
@@ -106,7 +106,7 @@ public sealed partial class MigrationTests : IAsyncLifetime
     [Fact]
     public async Task Wrong_arguments_are_refused()
     {
-        await WriteAsync("first", "");
+        await CreateMigrationAsync("first", "");
         await Assert.ThrowsAsync<CommandException>(() => RunAsync("apply", "--next", "--until", "2"));
         await Assert.ThrowsAsync<CommandException>(() => RunAsync("apply", "--until", "two"));
         await Assert.ThrowsAsync<CommandException>(() => RunAsync("create", "again", "--version", "1"));
@@ -119,13 +119,13 @@ public sealed partial class MigrationTests : IAsyncLifetime
             arguments[0] == "new-project" ? arguments : ["--config-file", Path.Combine(_folder, "ksql-migrations.properties"), .. arguments],
             new Terminal(_output, _errors));
 
-    private async Task WriteAsync(string description, string statements)
+    private async Task CreateMigrationAsync(string description, string statements)
     {
         Assert.Equal(ExitCodes.Success, await RunAsync("create", description));
-        await File.WriteAllTextAsync(Files()[^1], statements);
+        await File.WriteAllTextAsync(ListMigrationFiles()[^1], statements);
     }
 
-    private string[] Files() => [.. Directory.GetFiles(Path.Combine(_folder, "migrations"), "V*").Order(StringComparer.Ordinal)];
+    private string[] ListMigrationFiles() => [.. Directory.GetFiles(Path.Combine(_folder, "migrations"), "V*").Order(StringComparer.Ordinal)];
 
     /// <summary>A server whose table of versions is <see cref="_history"/>.</summary>
     private Task RespondAsync(HttpContext context, string body)

@@ -59,7 +59,7 @@ public sealed class ResultFormatTests : ShellTest
         using var output = new StringWriter();
         using var screen = new Screen(new Terminal(output, output), () => 30);
         new RowPrinter(screen, OutputFormat.Table, new TableSettings(), [new SqlColumn("ID", "STRING"), new SqlColumn("N", "BIGINT")], goesOn: true)
-            .Pause();
+            .FlushSample();
         Assert.Equal(" ID            |            N\n---------------+--------------\n", output.ToString().ReplaceLineEndings("\n"));
     }
 
@@ -76,7 +76,7 @@ public sealed class ResultFormatTests : ShellTest
 
     [Fact]
     public void No_value_in_CSV_becomes_a_formula_and_numbers_stay_numbers() =>
-        Assert.Equal("'=1+1,\"'@SUM(1,2)\",-5,-1.5E+20,a=1,", RowPrinter.CsvOf(["=1+1", "@SUM(1,2)", "-5", "-1.5E+20", "a=1", ""]));
+        Assert.Equal("'=1+1,\"'@SUM(1,2)\",-5,-1.5E+20,a=1,", RowPrinter.FormatCsvLine(["=1+1", "@SUM(1,2)", "-5", "-1.5E+20", "a=1", ""]));
 
     [Fact]
     public async Task Results_to_other_statements_are_tables_and_sentences()

@@ -22,9 +22,9 @@ public abstract class ShellTest : IAsyncLifetime
     private protected FakeServer Server { get; private set; } = null!;
 
     /// <summary>What was written since the last time, with line feeds alone.</summary>
-    private protected string Output => Take(_output);
+    private protected string Output => TakeText(_output);
 
-    private protected string Errors => Take(_errors);
+    private protected string Errors => TakeText(_errors);
 
     public async Task InitializeAsync() => Server = await FakeServer.StartAsync((context, body) =>
     {
@@ -46,7 +46,7 @@ public abstract class ShellTest : IAsyncLifetime
         await shell.RunAsync(new StringReader(statements), null, CancellationToken.None);
     }
 
-    private static string Take(StringWriter writer)
+    private static string TakeText(StringWriter writer)
     {
         var text = writer.ToString().ReplaceLineEndings("\n");
         writer.GetStringBuilder().Clear();

@@ -23,7 +23,7 @@ public sealed class PostgresToolTests(CatalogInTest catalog, RealPostgres real)
             .SelectMany(command => endings.Select(ending => command + ending))
             .Concat(["d+ orders", "d+ topics.users", "d+ pg_class", "d+ pg_roles", "dv+", "sv orders", "df lpad", "z"]);
         var output = await PostgresInTest.RunAsync(
-            string.Concat(script.Select(command => $"\\{command}\n")), ProgramOf("psql", isCurrent), "-XA", Address);
+            string.Concat(script.Select(command => $"\\{command}\n")), FindProgramOrSkip("psql", isCurrent), "-XA", Address);
         Assert.DoesNotContain(output.Split('\n'), line => line.Contains("ERROR", StringComparison.Ordinal));
         Assert.Contains("\"users_pkey\" PRIMARY KEY, btree (id)", output, StringComparison.Ordinal);
         Assert.Contains("Stream on the topic orders (JSON)", output, StringComparison.Ordinal);
@@ -38,13 +38,13 @@ public sealed class PostgresToolTests(CatalogInTest catalog, RealPostgres real)
     [InlineData(true, "--statistics")]
     public async Task A_dump_loads_into_PostgreSQL_with_the_same_rows(bool isCurrent, string option)
     {
-        var dump = await PostgresInTest.RunAsync("", ProgramOf("pg_dump", isCurrent), option, $"postgresql://postgres@127.0.0.1:{catalog.Port}");
+        var dump = await PostgresInTest.RunAsync("", FindProgramOrSkip("pg_dump", isCurrent), option, $"postgresql://postgres@127.0.0.1:{catalog.Port}");
         using var newer = isCurrent ? new PostgreSqlServer(Path.Combine(ServerProcess.FindInstalled("postgresql")!, "bin")) : null;
         var port = newer?.Port ?? real.Port;
         var database = $"dump_{Guid.NewGuid():N}";
         await PostgresInTest.PsqlAsync(port, $"CREATE DATABASE {database};");
         Task<string> RunAsync(string script, string address) =>
-            PostgresInTest.RunAsync(script, ProgramOf("psql", isCurrent), "-XqAt", "-v", "ON_ERROR_STOP=1", address);
+            PostgresInTest.RunAsync(script, FindProgramOrSkip("psql", isCurrent), "-XqAt", "-v", "ON_ERROR_STOP=1", address);
 
         var copy = $"postgresql://postgres@127.0.0.1:{port}/{database}";
         Assert.DoesNotContain("ERROR", await RunAsync(dump, copy), StringComparison.Ordinal);
@@ -126,7 +126,7 @@ public sealed class PostgresToolTests(CatalogInTest catalog, RealPostgres real)
             await PostgresInTest.RunAsync(Program, "env", $"NODE_PATH={modules}", "node", "-", Address));
     }
 
-    private static string ProgramOf(string name, bool isCurrent)
+    private static string FindProgramOrSkip(string name, bool isCurrent)
     {
         var folder = isCurrent ? ServerProcess.FindInstalled("postgresql") : "/usr";
         Skip.If(folder is null, ServerProcess.Missing("postgresql"));

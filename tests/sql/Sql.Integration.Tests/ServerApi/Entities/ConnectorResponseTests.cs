@@ -21,7 +21,7 @@ public sealed class ConnectorResponseTests : IAsyncLifetime
     {
         _worker = await HttpHost.StartAsync(
             new IPEndPoint(IPAddress.Loopback, 0),
-            new HttpApi("connect", [], Map),
+            new HttpApi("connect", [], MapRoutes),
             Microsoft.Extensions.Logging.Abstractions.NullLoggerFactory.Instance);
         _client = new ConnectWorker(_worker.Address, Wait.Timeout);
         _harness = new StatementHarness(_client);
@@ -45,16 +45,16 @@ public sealed class ConnectorResponseTests : IAsyncLifetime
         Assert.Equal(
             "Connector DW already exists",
             (await _harness.QueryAsync<WarningEntity>(again.Replace("{0}", "IF NOT EXISTS ", StringComparison.Ordinal))).Message);
-        await FailsAsync(again.Replace("{0}", "", StringComparison.Ordinal), 40900, "Connector DW already exists");
+        await AssertRejectedAsync(again.Replace("{0}", "", StringComparison.Ordinal), 40900, "Connector DW already exists");
     }
 
     [Fact]
     public async Task Say_what_the_worker_refuses()
     {
-        await FailsAsync(
+        await AssertRejectedAsync(
             "CREATE SINK CONNECTOR dw WITH ('connector.class' = 'Nope')", 40000, "Failed to create connector: There is no connector Nope.");
-        await FailsAsync("DROP CONNECTOR dw", 40400, "Failed to drop connector: Connector DW not found");
-        await FailsAsync("DESCRIBE CONNECTOR dw", 40400, "Failed to query connector status: Connector DW not found");
+        await AssertRejectedAsync("DROP CONNECTOR dw", 40400, "Failed to drop connector: Connector DW not found");
+        await AssertRejectedAsync("DESCRIBE CONNECTOR dw", 40400, "Failed to query connector status: Connector DW not found");
         Assert.Equal(
             "The connector DW needs the property 'connector.class'. SHOW CONNECTOR PLUGINS lists what there is.",
             (await Assert.ThrowsAsync<SqlException>(() => _harness.EntityAsync("CREATE SINK CONNECTOR dw WITH ('topics' = 'a')"))).Message);
@@ -98,7 +98,7 @@ public sealed class ConnectorResponseTests : IAsyncLifetime
         Assert.StartsWith($"Failed to list connectors: Kafka Connect does not respond at {address}", error.Message, StringComparison.Ordinal);
     }
 
-    private void Map(IEndpointRouteBuilder routes)
+    private void MapRoutes(IEndpointRouteBuilder routes)
     {
         JsonObject Find(HttpContext context) =>
             _connectors.GetValueOrDefault(context.PathValue("name")!)
@@ -145,7 +145,7 @@ public sealed class ConnectorResponseTests : IAsyncLifetime
     private static Task RespondAsync(HttpContext context, JsonNode json, int status = 200) =>
         context.WriteAsync(System.Text.Encoding.UTF8.GetBytes(json.ToJsonString()), status);
 
-    private async Task FailsAsync(string statement, int code, string message)
+    private async Task AssertRejectedAsync(string statement, int code, string message)
     {
         var error = await Assert.ThrowsAsync<RejectedException>(() => _harness.EntityAsync(statement));
         Assert.Equal((code, message), (error.ErrorCode, error.Message));

@@ -88,9 +88,9 @@ public sealed class ListingResponseTests
             """{"@type":"assert_topic","statementText":"ASSERT TOPIC Orders WITH (partitions=3, replicas=1);","topicName":"Orders","exists":true}""",
             await _harness.JsonAsync("ASSERT TOPIC Orders WITH (partitions=3, replicas=1)"));
         Assert.False((await _harness.QueryAsync<AssertedTopic>("ASSERT NOT EXISTS TOPIC other")).Exists);
-        await FailsAsync("ASSERT TOPIC other TIMEOUT 0 SECONDS", "Topic other does not exist");
-        await FailsAsync("ASSERT NOT EXISTS TOPIC Orders TIMEOUT 0 SECONDS", "Topic Orders exists");
-        await FailsAsync(
+        await AssertRejectedAsync("ASSERT TOPIC other TIMEOUT 0 SECONDS", "Topic other does not exist");
+        await AssertRejectedAsync("ASSERT NOT EXISTS TOPIC Orders TIMEOUT 0 SECONDS", "Topic Orders exists");
+        await AssertRejectedAsync(
             "ASSERT TOPIC Orders WITH (partitions=4, colour='red') TIMEOUT 0 SECONDS",
             "The topic Orders has partitions = 3, and the assertion says 4.\nASSERT TOPIC checks PARTITIONS and REPLICAS, and not COLOUR.");
     }
@@ -128,7 +128,7 @@ public sealed class ListingResponseTests
         Assert.IsType<AssertedTopic>(await response.InTime());
     }
 
-    private async Task FailsAsync(string statement, string message)
+    private async Task AssertRejectedAsync(string statement, string message)
     {
         var error = await Assert.ThrowsAsync<RejectedException>(() => _harness.EntityAsync(statement));
         Assert.Equal((41700, message), (error.ErrorCode, error.Message));

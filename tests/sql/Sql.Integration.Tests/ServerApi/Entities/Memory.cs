@@ -39,10 +39,10 @@ internal sealed class Memory : IStreamHost, ITopicView, IQueryView
     public void Write(string topic, byte[]? key, byte[]? value, long timestampMs) => throw new NotSupportedException();
 
     public Task<IReadOnlyList<TopicView>> ListAsync(CancellationToken cancellation) =>
-        Task.FromResult<IReadOnlyList<TopicView>>([.. Partitions.Keys.Order(StringComparer.Ordinal).Select(View)]);
+        Task.FromResult<IReadOnlyList<TopicView>>([.. Partitions.Keys.Order(StringComparer.Ordinal).Select(CreateTopicView)]);
 
     public Task<IReadOnlyDictionary<string, TopicView>> FindAsync(IReadOnlyCollection<string> topics, CancellationToken cancellation) =>
-        Task.FromResult<IReadOnlyDictionary<string, TopicView>>(topics.Where(Partitions.ContainsKey).ToDictionary(topic => topic, View));
+        Task.FromResult<IReadOnlyDictionary<string, TopicView>>(topics.Where(Partitions.ContainsKey).ToDictionary(topic => topic, CreateTopicView));
 
     public Task<IReadOnlyDictionary<string, (int Consumers, int Groups)>> CountReadersAsync(CancellationToken cancellation) =>
         Task.FromResult<IReadOnlyDictionary<string, (int Consumers, int Groups)>>(Readers);
@@ -58,5 +58,5 @@ internal sealed class Memory : IStreamHost, ITopicView, IQueryView
     public Task<IReadOnlyList<TaskMetadata>> TasksOfAsync(string query, CancellationToken cancellation) =>
         Task.FromResult<IReadOnlyList<TaskMetadata>>([]);
 
-    private TopicView View(string topic) => new(topic, [.. Enumerable.Repeat(1, Partitions[topic])]);
+    private TopicView CreateTopicView(string topic) => new(topic, [.. Enumerable.Repeat(1, Partitions[topic])]);
 }

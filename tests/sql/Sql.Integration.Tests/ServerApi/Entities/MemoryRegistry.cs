@@ -8,16 +8,16 @@ internal sealed class MemoryRegistry : ISchemaRegistry
     private readonly List<RegisteredSchema> _schemas = [];
 
     public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) =>
-        Found(_schemas.Find(schema => schema.Id == id));
+        RequireSchema(_schemas.Find(schema => schema.Id == id));
 
-    public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) => Found(null);
+    public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) => RequireSchema(null);
 
     public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
-        Found(_schemas.FindLast(schema => schema.Subject == subject && (version is null || schema.Version == version)));
+        RequireSchema(_schemas.FindLast(schema => schema.Subject == subject && (version is null || schema.Version == version)));
 
     public ValueTask<RegisteredSchema> FindAsync(
         string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
-        Found(
+        RequireSchema(
             _schemas.Find(registeredSchema => registeredSchema.Subject == subject
                 && registeredSchema.Schema.CanonicalText == ParsedSchema.Parse(schema.Format, schema.Text).CanonicalText));
 
@@ -31,6 +31,6 @@ internal sealed class MemoryRegistry : ISchemaRegistry
         return new(added);
     }
 
-    private static ValueTask<RegisteredSchema> Found(RegisteredSchema? schema) =>
+    private static ValueTask<RegisteredSchema> RequireSchema(RegisteredSchema? schema) =>
         new(schema ?? throw new RegistryException(40403, "Schema not found"));
 }

@@ -41,17 +41,17 @@ public sealed class PrintTopicTests
     [Fact]
     public async Task Show_the_windows_of_keys()
     {
-        byte[] start = Big(1234567890123), end = Big(1234567899999);
-        Assert.Equal(("HOPPING(KAFKA_STRING) or TUMBLING(KAFKA_STRING)", "[red@1234567890123/-]"), await KeyAsync([.. "red"u8, .. start]));
-        Assert.Equal(("SESSION(KAFKA_STRING)", "[red@1234567890123/1234567899999]"), await KeyAsync([.. "red"u8, .. end, .. start]));
-        Assert.Equal(("KAFKA_STRING", "a key of many letters"), await KeyAsync(Utf8("a key of many letters")));
+        byte[] start = ToBigEndian(1234567890123), end = ToBigEndian(1234567899999);
+        Assert.Equal(("HOPPING(KAFKA_STRING) or TUMBLING(KAFKA_STRING)", "[red@1234567890123/-]"), await PrintKeyAsync([.. "red"u8, .. start]));
+        Assert.Equal(("SESSION(KAFKA_STRING)", "[red@1234567890123/1234567899999]"), await PrintKeyAsync([.. "red"u8, .. end, .. start]));
+        Assert.Equal(("KAFKA_STRING", "a key of many letters"), await PrintKeyAsync(Utf8("a key of many letters")));
     }
 
     [Fact]
     public async Task Show_any_bytes() =>
         Assert.Equal(
             ("unknown (neither UTF-8 text nor another format that PRINT reads)", @"\xFFa\x5C"),
-            await KeyAsync([0xff, (byte)'a', (byte)'\\']));
+            await PrintKeyAsync([0xff, (byte)'a', (byte)'\\']));
 
     [Theory]
     [InlineData("AVRO", """{"A": 1, "B": ["x", "y"]}""")]
@@ -86,14 +86,14 @@ public sealed class PrintTopicTests
 
     private static byte[] Utf8(string text) => Encoding.UTF8.GetBytes(text);
 
-    private static byte[] Big(long number)
+    private static byte[] ToBigEndian(long number)
     {
         var bytes = new byte[sizeof(long)];
         BinaryPrimitives.WriteInt64BigEndian(bytes, number);
         return bytes;
     }
 
-    private static async Task<(string Format, string Key)> KeyAsync(byte[] key)
+    private static async Task<(string Format, string Key)> PrintKeyAsync(byte[] key)
     {
         var lines = await PrintAsync([[new(0, Time, key, null)]]);
         return (lines[0]["Key format: ".Length..], lines[2].Split(", key: ")[1].Split(", value: ")[0]);
@@ -101,7 +101,7 @@ public sealed class PrintTopicTests
 
     private static async Task<List<string>> PrintAsync(
         IReadOnlyList<IReadOnlyList<PrintedRecord>> batches, PrintTopic? print = null, ISchemaRegistry? registry = null) =>
-        await TopicPrinter.LinesAsync(
+        await TopicPrinter.FormatLinesAsync(
             print ?? new PrintTopic("t", FromBeginning: true, Interval: 1, Limit: null),
             batches.ToAsyncEnumerable(),
             registry,

@@ -29,10 +29,10 @@ public sealed class SavedPlanTests
     [MemberData(nameof(Files))]
     public void Plans_of_every_version_run(string file)
     {
-        using var host = HostWithTopics();
+        using var host = CreateHostWithTopics();
         var engine = new Engine(host, new Dictionary<string, string>());
         var number = 0;
-        foreach (var line in LinesOf(file))
+        foreach (var line in ReadPlanLines(file))
         {
             var statement = Assert.Single(engine.Parse((string)line["statement"]!));
             engine.Apply(SavedPlan.Read(Encoding.UTF8.GetBytes(line["plan"]!.ToJsonString()), statement), number++, statement.Text);
@@ -57,9 +57,9 @@ public sealed class SavedPlanTests
     [Fact]
     public void Queries_that_were_saved_with_the_same_id_and_number_all_run()
     {
-        using var host = HostWithTopics();
+        using var host = CreateHostWithTopics();
         var engine = new Engine(host, new Dictionary<string, string>());
-        var lines = LinesOf(Newest).Take(8).Index().ToList();
+        var lines = ReadPlanLines(Newest).Take(8).Index().ToList();
         foreach (var (number, line) in lines.Append(lines[^1]))
         {
             var statement = Assert.Single(engine.Parse((string)line["statement"]!));
@@ -72,10 +72,10 @@ public sealed class SavedPlanTests
     [Fact]
     public void New_plans_are_as_in_the_newest_file()
     {
-        using var host = HostWithTopics();
+        using var host = CreateHostWithTopics();
         var engine = new Engine(host, new Dictionary<string, string>());
         var number = 0;
-        var saved = LinesOf(Newest).ToList();
+        var saved = ReadPlanLines(Newest).ToList();
         var written = new List<string>();
         foreach (var line in saved)
         {
@@ -105,7 +105,7 @@ public sealed class SavedPlanTests
     [InlineData(false)]
     public void A_join_goes_on_the_way_it_began(bool isNew)
     {
-        using var host = HostWithTopics();
+        using var host = CreateHostWithTopics();
         var engine = new Engine(host, new Dictionary<string, string>());
         engine.Execute(
             engine.Parse("CREATE STREAM orders (id INT KEY, n INT) WITH (KAFKA_TOPIC='orders', KEY_FORMAT='JSON', VALUE_FORMAT='JSON');").Single());
@@ -129,7 +129,7 @@ public sealed class SavedPlanTests
     [Fact]
     public void A_query_that_an_earlier_version_skipped_for_a_missing_function_leaves_its_name_free()
     {
-        using var host = HostWithTopics();
+        using var host = CreateHostWithTopics();
         var engine = new Engine(host, new Dictionary<string, string>());
         engine.Execute(engine.Parse("CREATE STREAM orders (n INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');").Single());
         var later = engine.Parse("CREATE STREAM doubled AS SELECT n * 2 AS n FROM orders;").Single();
@@ -165,14 +165,14 @@ public sealed class SavedPlanTests
     [InlineData("CAST(a AS STRING)")]
     public void A_query_of_an_earlier_version_keeps_the_bytes_of_its_keys(string group)
     {
-        var last = RunEarlier($"SELECT {group} AS k, COUNT(*) AS v FROM orders GROUP BY {group}", "123456789012.5");
+        var last = RunEarlierPlan($"SELECT {group} AS k, COUNT(*) AS v FROM orders GROUP BY {group}", "123456789012.5");
         Assert.Equal("123456789012.50000000000000000", Encoding.UTF8.GetString(last.Key!).Trim('"'));
     }
 
     /// <summary>Runs a query on long decimals with a plan of an earlier version, and returns its last result.</summary>
-    private static (byte[]? Key, byte[]? Value) RunEarlier(string query, params string[] amounts)
+    private static (byte[]? Key, byte[]? Value) RunEarlierPlan(string query, params string[] amounts)
     {
-        using var host = HostWithTopics();
+        using var host = CreateHostWithTopics();
         var engine = new Engine(host, new Dictionary<string, string>());
         engine.Execute(engine.Parse("CREATE STREAM orders (n INT, a DECIMAL(38, 18)) WITH (KAFKA_TOPIC='orders', FORMAT='JSON');").Single());
         var statement = engine.Parse($"CREATE TABLE t AS {query};").Single();
@@ -190,7 +190,7 @@ public sealed class SavedPlanTests
     /// <summary>Runs a query that has a value in its state, with the plan that was made for another value.</summary>
     private static (JsonObject Plan, string Schema, string Record) Run(string value, string planned, bool isEarlier)
     {
-        using var host = HostWithTopics();
+        using var host = CreateHostWithTopics();
         var engine = new Engine(host, new Dictionary<string, string>());
         engine.Execute(engine.Parse("CREATE STREAM orders (n INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');").Single());
         Statement Query(string expression) => engine.Parse($"CREATE TABLE t AS SELECT n, MAX({expression}) AS v FROM orders GROUP BY n;").Single();
@@ -209,13 +209,13 @@ public sealed class SavedPlanTests
         return (plan, change.Sink.Schema, Encoding.UTF8.GetString(host.Records[^1].Value!));
     }
 
-    private static TestHost HostWithTopics()
+    private static TestHost CreateHostWithTopics()
     {
         var host = new TestHost();
         host.CreateTopic("orders", 1);
         return host;
     }
 
-    private static IEnumerable<JsonNode> LinesOf(string file) =>
+    private static IEnumerable<JsonNode> ReadPlanLines(string file) =>
         File.ReadLines(Path.Combine(AppContext.BaseDirectory, "ServerApi", "Plans", file)).Select(line => JsonNode.Parse(line)!);
 }

@@ -39,10 +39,10 @@ public sealed class SavedViewTests
         var engine = host.CreateEngine();
         foreach (var (number, line) in File.ReadLines(Path.Combine(Folder, file)).Select(line => JsonNode.Parse(line)!).Index())
         {
-            var (_, statement, change) = CommandRecord.Read(RecordOf((string)line["statement"]!, line["plan"]!), engine);
+            var (_, statement, change) = CommandRecord.Read(CreateCommandRecord((string)line["statement"]!, line["plan"]!), engine);
             var query = engine.Apply(change!, number, statement.Text);
             Assert.Null(query?.Problem);
-            Assert.Equal((string?)line["state"], StateOf(query, host));
+            Assert.Equal((string?)line["state"], ListInternalTopics(query, host));
         }
 
         host.Write("sales", null, """{"city":"Oslo","amount":1}"""u8.ToArray(), 1000);
@@ -53,7 +53,7 @@ public sealed class SavedViewTests
         Assert.Equal(Statements[1], engine.Find("MEANS").Text);
         Assert.Equal(new TimeSpan(1, 0, 0, 2), engine.Queries[0].View!.Grace);
 
-        List<object?> RowsOf(string name) => [.. engine.Ask($"SELECT * FROM {name};", host).Rows.ToBlockingEnumerable().SelectMany(row => row)];
+        List<object?> RowsOf(string name) => [.. engine.RunPullQuery($"SELECT * FROM {name};", host).Rows.ToBlockingEnumerable().SelectMany(row => row)];
     }
 
     [Fact]
@@ -69,7 +69,7 @@ public sealed class SavedViewTests
             {
                 ["statement"] = change is AddQuery view ? Command.PlaceholderFor(view.Sink) : text + ";",
                 ["plan"] = JsonNode.Parse(SavedPlan.Write(change)),
-                ["state"] = StateOf(engine.Apply(change, number, text), host),
+                ["state"] = ListInternalTopics(engine.Apply(change, number, text), host),
             };
             written.Add(line.ToJsonString(Readable));
         }
@@ -90,14 +90,14 @@ public sealed class SavedViewTests
         // Earlier versions have only this parser, and skip a statement that it refuses.
         Assert.Single(Parser.Parse((string)line["statement"]!, host.CreateEngine().Catalog.Types));
         line["plan"]!["view"]!["version"] = SavedView.CurrentVersion + 1;
-        Assert.Throws<LaterVersionException>(() => CommandRecord.Read(RecordOf((string)line["statement"]!, line["plan"]!), host.CreateEngine()));
+        Assert.Throws<LaterVersionException>(() => CommandRecord.Read(CreateCommandRecord((string)line["statement"]!, line["plan"]!), host.CreateEngine()));
     }
 
     /// <summary>The query's changelogs and repartition topics, without its id.</summary>
-    private static string? StateOf(Plan? query, TestHost host) => query is null ? null : string.Join(
+    private static string? ListInternalTopics(Plan? query, TestHost host) => query is null ? null : string.Join(
         ' ', host.Topics.Select(topic => topic.Key.Split($"{query.Id}-").ElementAtOrDefault(1)).OfType<string>().Order(StringComparer.Ordinal));
 
-    private static ConsumedRecord<string, byte[]> RecordOf(string statement, JsonNode plan) => new(
+    private static ConsumedRecord<string, byte[]> CreateCommandRecord(string statement, JsonNode plan) => new(
         "commands", 0, 0, DateTimeOffset.UnixEpoch, "", Encoding.UTF8.GetBytes(new JsonObject { ["statement"] = statement }.ToJsonString()),
         [new(SavedPlan.Header, Encoding.UTF8.GetBytes(plan.ToJsonString()))]);
 }

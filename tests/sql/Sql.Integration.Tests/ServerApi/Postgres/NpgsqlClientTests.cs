@@ -44,10 +44,10 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
         await server.CreateAsync("written", "id INT KEY, seen TIMESTAMP");
         await using var connection = await server.Source.OpenConnectionAsync();
         await connection.ExecuteAsync("BEGIN; INSERT INTO written VALUES (1); ROLLBACK");
-        Assert.Equal("22012", await StateAsync(connection, "INSERT INTO written VALUES (2); INSERT INTO written VALUES (1 / 0)"));
-        Assert.Equal("22012", await StateAsync(connection, "INSERT INTO written VALUES (2); SELECT id / 0 FROM orders"));
-        Assert.Equal("25006", await StateAsync(connection, "BEGIN READ ONLY; INSERT INTO written VALUES (3)"));
-        Assert.Equal("25P02", await StateAsync(connection, "SELECT 1"));
+        Assert.Equal("22012", await GetErrorStateAsync(connection, "INSERT INTO written VALUES (2); INSERT INTO written VALUES (1 / 0)"));
+        Assert.Equal("22012", await GetErrorStateAsync(connection, "INSERT INTO written VALUES (2); SELECT id / 0 FROM orders"));
+        Assert.Equal("25006", await GetErrorStateAsync(connection, "BEGIN READ ONLY; INSERT INTO written VALUES (3)"));
+        Assert.Equal("25P02", await GetErrorStateAsync(connection, "SELECT 1"));
         await connection.ExecuteAsync("COMMIT");
         await using (var transaction = await connection.BeginTransactionAsync())
         {
@@ -98,7 +98,7 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
     {
         var chain = string.Concat(Enumerable.Range(0, queries).Select(index => $", q{index + 1} AS (SELECT {next} FROM q{index})"));
         await using var connection = await server.Source.OpenConnectionAsync();
-        Assert.Equal(state, await StateAsync(connection, $"WITH q0 AS (SELECT {first} x){chain} SELECT count(*) FROM q{queries}"));
+        Assert.Equal(state, await GetErrorStateAsync(connection, $"WITH q0 AS (SELECT {first} x){chain} SELECT count(*) FROM q{queries}"));
     }
 
     [Fact]
@@ -135,7 +135,7 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
     {
         await using var connection = await server.Source.OpenConnectionAsync();
         await connection.ExecuteAsync("BEGIN; SET LOCAL statement_timeout = '50ms'");
-        Assert.Equal("57014", await StateAsync(connection, "SELECT * FROM orders EMIT CHANGES"));
+        Assert.Equal("57014", await GetErrorStateAsync(connection, "SELECT * FROM orders EMIT CHANGES"));
     }
 
     [Fact]
@@ -190,7 +190,7 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
         Assert.True(await sales.AnyAsync(sale => EF.Functions.ILike(sale.City, "li%")));
     }
 
-    private static async Task<string> StateAsync(NpgsqlConnection connection, string sql) =>
+    private static async Task<string> GetErrorStateAsync(NpgsqlConnection connection, string sql) =>
         (await Assert.ThrowsAsync<PostgresException>(() => connection.ExecuteAsync(sql))).SqlState;
 
     [Table("sales")]

@@ -25,7 +25,7 @@ public sealed class WireProtocolTests(PostgresInTest server)
         client.Out.Begin('E').Text("none").Int32(0).End();
         client.Out.Begin('P').Text("").Text("SELECT 1").Int16(0).End();
         client.Out.Send('S');
-        Assert.Equal("1 2 D D s D C 34000 Z", await client.RespondsAsync());
+        Assert.Equal("1 2 D D s D C 34000 Z", await client.ReadResponsesAsync());
     }
 
     [Fact]
@@ -33,19 +33,19 @@ public sealed class WireProtocolTests(PostgresInTest server)
     {
         using var client = await ConnectAsync();
         client.Out.Begin('Q').Byte(0xFF).Byte(0).End();
-        Assert.Equal("22021 Z", await client.RespondsAsync());
+        Assert.Equal("22021 Z", await client.ReadResponsesAsync());
         client.Out.Begin('B').Text("").End();
         client.Out.Send('S');
-        Assert.Equal("08P01 Z", await client.RespondsAsync());
+        Assert.Equal("08P01 Z", await client.ReadResponsesAsync());
         client.Out.Begin('P').Text("").Text("SELECT $1::int").Int16(0).End();
         client.Out.Begin('B').Text("").Text("").Int16(1).Int16(1).Int16(1).Int32(1).Byte(7).Int16(0).End();
         client.Out.Send('S');
-        Assert.Equal("1 22P03 Z", await client.RespondsAsync());
+        Assert.Equal("1 22P03 Z", await client.ReadResponsesAsync());
         client.Out.Begin('P').Text("").Text("SELECT id AS `$1` FROM orders EMIT CHANGES").Int16(0).End();
         client.Out.Send('S');
-        Assert.Equal("42601 Z", await client.RespondsAsync());
+        Assert.Equal("42601 Z", await client.ReadResponsesAsync());
         await client.Stream.WriteAsync(new byte[] { (byte)'Q', 1, 0, 0, 5 });
-        Assert.Equal("08P01 end", await client.RespondsAsync());
+        Assert.Equal("08P01 end", await client.ReadResponsesAsync());
     }
 
     [Fact]
@@ -83,7 +83,7 @@ public sealed class WireProtocolTests(PostgresInTest server)
         {
             using var budget = StatementBudget.Begin(memory, CancellationToken.None);
             budget.Add(60);
-            session.Add(name, new Prepared(new PgStatement.Empty(), [], null, Length: 60));
+            session.AddPreparedStatement(name, new Prepared(new PgStatement.Empty(), [], null, Length: 60));
         }
     }
 
@@ -94,7 +94,7 @@ public sealed class WireProtocolTests(PostgresInTest server)
         var client = new RawClient(new NetworkStream(socket, ownsSocket: true));
         // Version 3.2, which the server responds with 3.0.
         await client.Stream.WriteAsync("\0\0\0\u0010\0\u0003\0\u0002user\0a\0\0"u8.ToArray());
-        Assert.Matches("^v R K (S )+Z$", await client.RespondsAsync());
+        Assert.Matches("^v R K (S )+Z$", await client.ReadResponsesAsync());
         return client;
     }
 
@@ -105,7 +105,7 @@ public sealed class WireProtocolTests(PostgresInTest server)
         public Output Out { get; } = new(stream, CancellationToken.None);
 
         /// <summary>The types of the messages up to ReadyForQuery, with the SQLSTATE for an error.</summary>
-        public async Task<string> RespondsAsync()
+        public async Task<string> ReadResponsesAsync()
         {
             await Out.FlushAsync();
             var deadline = Wait.Token();
@@ -115,7 +115,7 @@ public sealed class WireProtocolTests(PostgresInTest server)
                 while (responses is not [.., "Z"])
                 {
                     var message = await Message.ReadAsync(stream, int.MaxValue, deadline);
-                    responses.Add(message.Type == 'E' ? Encoding.UTF8.GetString(message.Rest().Span).Split('\0')[2][1..] : message.Type.ToString());
+                    responses.Add(message.Type == 'E' ? Encoding.UTF8.GetString(message.ReadRemainingBytes().Span).Split('\0')[2][1..] : message.Type.ToString());
                 }
             }
             catch (EndOfStreamException)

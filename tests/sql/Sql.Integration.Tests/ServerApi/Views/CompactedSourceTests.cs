@@ -61,14 +61,14 @@ public sealed class CompactedSourceTests : IAsyncLifetime
             """);
         var group = (await _client.Admin.ListGroupsAsync()).Single(found => found.Id.Contains("TOTAL", StringComparison.Ordinal)).Id;
         await Wait.WhenAsync(_cluster.NextChange, () => _client.Admin.DescribeGroupAsync(group), found => found.Members.Count == 0);
-        Assert.Equal(111, await NumberAsync("SELECT n FROM total"));
+        Assert.Equal(111, await QueryNumberAsync("SELECT n FROM total"));
 
         await WriteAsync("milk", null);
         await WriteAsync("rice", null);
         await UntilRemovedAsync("rice");
         await WriteAsync("rice", 1000);
         await _sql.ExecuteAsync("RESUME ALL; REFRESH MATERIALIZED VIEW total;");
-        Assert.Equal(1001, await NumberAsync("SELECT n FROM total"));
+        Assert.Equal(1001, await QueryNumberAsync("SELECT n FROM total"));
     }
 
     [Fact]
@@ -105,7 +105,7 @@ public sealed class CompactedSourceTests : IAsyncLifetime
         await Task.WhenAll(Enumerable.Range(0, count).Select(_ => _client.SendAsync(Topic, "tea", "{}", timestamp: _time).AsTask()));
         await _sql.ExecuteAsync("CREATE STREAM stock (item STRING KEY, n INT) WITH (KAFKA_TOPIC='stock', VALUE_FORMAT='JSON');");
         const string query = "SELECT count(*) FROM stock WHERE item = 'tea' OR n > 0";
-        Assert.Equal(count, await NumberAsync(query));
+        Assert.Equal(count, await QueryNumberAsync(query));
 
         await _client.Admin.AlterConfigAsync(ConfigResource.Topic(Topic), "cleanup.policy", "compact");
         await WriteAsync("tea", null);
@@ -116,7 +116,7 @@ public sealed class CompactedSourceTests : IAsyncLifetime
             () => _client.Admin.DescribeConfigsAsync(ConfigResource.Topic(Topic)),
             configs => configs["cleanup.policy"].Value == "delete");
         await WriteAsync("tea", 0);
-        Assert.Equal(1, await NumberAsync(query));
+        Assert.Equal(1, await QueryNumberAsync(query));
     }
 
     /// <summary>Reads a topic from its start up to a record.</summary>
@@ -156,5 +156,5 @@ public sealed class CompactedSourceTests : IAsyncLifetime
         return !(await ReadAsync(consumer, Topic, record => record.Offset == last)).Exists(record => record.Key == key);
     });
 
-    private async Task<long> NumberAsync(string query) => await _sql.QueryAsync<long>(query).SingleAsync();
+    private async Task<long> QueryNumberAsync(string query) => await _sql.QueryAsync<long>(query).SingleAsync();
 }

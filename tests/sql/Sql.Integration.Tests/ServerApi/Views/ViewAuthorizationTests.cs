@@ -24,24 +24,24 @@ public sealed class ViewAuthorizationTests(BrokerFixture broker) : IClassFixture
 
         foreach (var query in new[] { "SELECT n FROM mine WHERE n IN (SELECT n FROM secret)", "SELECT wrong::text FROM secret" })
         {
-            await DeniedAsync("Read", () => SubmitAsync($"CREATE MATERIALIZED VIEW v WITH (kafka_topic = 'bob_v') AS {query}"));
-            await DeniedAsync("Read", () => SubmitAsync($"CREATE TABLE v WITH (KAFKA_TOPIC='bob_v') AS {query}"));
-            await DeniedAsync("Read", () => node.QueryAsync((Select)node.Engine.Parse($"{query} EMIT CHANGES")[0], none, bob, default));
+            await AssertDeniedAsync("Read", () => SubmitAsync($"CREATE MATERIALIZED VIEW v WITH (kafka_topic = 'bob_v') AS {query}"));
+            await AssertDeniedAsync("Read", () => SubmitAsync($"CREATE TABLE v WITH (KAFKA_TOPIC='bob_v') AS {query}"));
+            await AssertDeniedAsync("Read", () => node.QueryAsync((Select)node.Engine.Parse($"{query} EMIT CHANGES")[0], none, bob, default));
         }
 
-        await DeniedAsync("Write", () => SubmitAsync("CREATE MATERIALIZED VIEW v AS SELECT count(*) FROM mine"));
-        await DeniedAsync("Delete", () => SubmitAsync("DROP MATERIALIZED VIEW shared"));
+        await AssertDeniedAsync("Write", () => SubmitAsync("CREATE MATERIALIZED VIEW v AS SELECT count(*) FROM mine"));
+        await AssertDeniedAsync("Delete", () => SubmitAsync("DROP MATERIALIZED VIEW shared"));
         await SubmitAsync("CREATE MATERIALIZED VIEW v WITH (kafka_topic = 'bob_v') AS SELECT count(*) FROM mine");
 
         var explained = await node.RespondAsync(new Explain(node.Engine.Queries[0].Id, null), new Session([], []), bob, default);
         var description = Assert.IsType<QueryDescriptionEntity>(explained).QueryDescription;
         Assert.Equal("", description.StatementText + description.ExecutionPlan + description.Topology);
-        Assert.Equal("", bob.SeenOf(node.Engine.Catalog).Find("SHARED").View!.Text);
+        Assert.Equal("", bob.FilterVisible(node.Engine.Catalog).Find("SHARED").View!.Text);
 
         Task SubmitAsync(string statement) => node.SubmitAsync(node.Engine.Parse(statement)[0], none, bob, default);
     }
 
-    private static async Task DeniedAsync(string operation, Func<Task> run) =>
+    private static async Task AssertDeniedAsync(string operation, Func<Task> run) =>
         Assert.Contains($"denied to {operation}", (await Assert.ThrowsAsync<RejectedException>(run)).Message, StringComparison.Ordinal);
 
     /// <summary>Allows all but Delete on the topics whose names begin with bob.</summary>

@@ -40,7 +40,7 @@ public sealed class ViewRecoveryTests(BrokerFixture broker) : IClassFixture<Brok
 
             var expected = written.GroupBy(score => score % 5)
                 .SelectMany(game => game.OrderDescending().Take(3).Select((score, index) => $"{game.Key}\t{index + 1}\t{score}")).ToHashSet();
-            psql.AwaitOutput(() => expected.SetEquals(Apply(psql.Output)));
+            psql.AwaitOutput(() => expected.SetEquals(ApplyChanges(psql.Output)));
             Assert.Equal(
                 await PostgresInTest.PsqlAsync(port, $"{TopThree} ORDER BY 1, 2;"),
                 await PostgresInTest.PsqlAsync(port, "\\set QUIET on\nREFRESH MATERIALIZED VIEW best; SELECT * FROM best ORDER BY 1, 2;"));
@@ -118,7 +118,7 @@ public sealed class ViewRecoveryTests(BrokerFixture broker) : IClassFixture<Brok
     }
 
     /// <summary>The rows that a client has after these changes, whether they are upserts by game and place, or have ROWDIFF.</summary>
-    private static IEnumerable<string> Apply(string changes)
+    private static IEnumerable<string> ApplyChanges(string changes)
     {
         var rows = changes.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line.Split('\t')).ToList();
         var hasRowDiff = rows is [{ Length: 4 }, ..];

@@ -220,13 +220,13 @@ public sealed class ConsumerHeartbeatTests
         Assert.Equal(("Stable", 2, 2, "uniform"), (described.GroupState, described.GroupEpoch, described.AssignmentEpoch, described.AssignorName));
         Assert.Equal("a", Assert.Single(Assert.Single(described.Members).Assignment.TopicPartitions).TopicName);
 
-        Assert.Equal(ErrorCode.NonEmptyGroup, Delete());
+        Assert.Equal(ErrorCode.NonEmptyGroup, DeleteGroup());
         consumer.Leave();
-        Assert.Equal(ErrorCode.None, Delete());
+        Assert.Equal(ErrorCode.None, DeleteGroup());
         Assert.Empty(_harness.Live.Snapshot());
     }
 
-    private ErrorCode Delete() =>
+    private ErrorCode DeleteGroup() =>
         Assert.Single(_harness.Send(new DeleteGroupsRequest { GroupsNames = ["group"] }, 2).Respond<DeleteGroupsResponse>().Results).ErrorCode;
 
     private SimulatedConsumer Consumer(string id, string? instanceId = null) => new(_harness, "group", id, instanceId);

@@ -17,7 +17,7 @@ public sealed class MigrationTests
     [Fact]
     public void A_classic_consumer_whose_id_no_record_can_hold_is_refused()
     {
-        var harness = Harness(MigrationPolicy.Bidirectional);
+        var harness = CreateHarness(MigrationPolicy.Bidirectional);
         new SimulatedConsumer(harness, "group", "new").Heartbeat();
         var joined = harness.Send(new JoinGroupRequest
         {
@@ -33,33 +33,33 @@ public sealed class MigrationTests
     [Fact]
     public void A_classic_group_takes_a_consumer_of_the_newer_protocol_in_and_returns_when_it_leaves()
     {
-        var harness = Harness(MigrationPolicy.Bidirectional);
-        Assert.Equal([0, 1, 2, 3], ClassicJoins(harness, assigns: [0, 1, 2, 3]));
+        var harness = CreateHarness(MigrationPolicy.Bidirectional);
+        Assert.Equal([0, 1, 2, 3], JoinAsClassicMember(harness, assigns: [0, 1, 2, 3]));
 
         var consumer = new SimulatedConsumer(harness, "group", "new");
         Assert.Empty(consumer.Heartbeat().Assignment!.TopicPartitions);
-        Assert.Equal(("consumer", GroupState.Reconciling), (Listed(harness).GroupType, harness.Group("group").State));
+        Assert.Equal(("consumer", GroupState.Reconciling), (ListSingleGroup(harness).GroupType, harness.Group("group").State));
 
         // The classic member learns of it, gives up what it is not to have, and joins again for the rest.
         Assert.Equal(ErrorCode.RebalanceInProgress, Heartbeat(harness));
-        Assert.Equal([0, 1], ClassicJoins(harness, owned: [0, 1, 2, 3]));
-        Assert.Equal([0, 1], ClassicJoins(harness, owned: [0, 1]));
+        Assert.Equal([0, 1], JoinAsClassicMember(harness, owned: [0, 1, 2, 3]));
+        Assert.Equal([0, 1], JoinAsClassicMember(harness, owned: [0, 1]));
         Assert.Equal(ErrorCode.None, Heartbeat(harness));
         Assert.Equal([2, 3], Assert.Single(consumer.Heartbeat().Assignment!.TopicPartitions).Partitions);
         Assert.Equal(GroupState.Stable, harness.Group("group").State);
 
         harness.FailOver();
         consumer.Leave();
-        Assert.Equal("classic", Listed(harness).GroupType);
+        Assert.Equal("classic", ListSingleGroup(harness).GroupType);
         Assert.Equal(ErrorCode.RebalanceInProgress, Heartbeat(harness));
-        Assert.Equal([0, 1, 2, 3], ClassicJoins(harness, owned: [0, 1], assigns: [0, 1, 2, 3]));
+        Assert.Equal([0, 1, 2, 3], JoinAsClassicMember(harness, owned: [0, 1], assigns: [0, 1, 2, 3]));
     }
 
     [Fact]
     public void A_group_keeps_its_protocol_and_its_members_where_the_policy_says_so()
     {
-        var harness = Harness(MigrationPolicy.Disabled);
-        ClassicJoins(harness, assigns: [0, 1, 2, 3]);
+        var harness = CreateHarness(MigrationPolicy.Disabled);
+        JoinAsClassicMember(harness, assigns: [0, 1, 2, 3]);
         Assert.Equal(ErrorCode.GroupIdNotFound, new SimulatedConsumer(harness, "group", "new").Heartbeat().ErrorCode);
         Assert.Equal(ErrorCode.None, Heartbeat(harness));
     }
@@ -67,7 +67,7 @@ public sealed class MigrationTests
     [Fact]
     public void An_empty_group_serves_either_protocol_and_keeps_its_offsets()
     {
-        var harness = Harness(MigrationPolicy.Disabled);
+        var harness = CreateHarness(MigrationPolicy.Disabled);
         var consumer = new SimulatedConsumer(harness, "group", "new");
         consumer.Heartbeat();
         harness.Send(new OffsetCommitRequest
@@ -78,7 +78,7 @@ public sealed class MigrationTests
             Topics = [new() { Name = "a", Partitions = [new() { PartitionIndex = 1, CommittedOffset = 17 }] }],
         }, 9);
         consumer.Leave();
-        ClassicJoins(harness, assigns: [0]);
+        JoinAsClassicMember(harness, assigns: [0]);
         Assert.Contains("a-1 CommittedOffset { Offset = 17", harness.Group("group").Offsets);
 
         harness.Send(new LeaveGroupRequest { GroupId = "group", Members = [new() { MemberId = _classicId }] }, 5);
@@ -86,7 +86,7 @@ public sealed class MigrationTests
         Assert.Contains("a-1 CommittedOffset { Offset = 17", harness.Group("group").Offsets);
     }
 
-    private static GroupHarness Harness(MigrationPolicy policy) =>
+    private static GroupHarness CreateHarness(MigrationPolicy policy) =>
         new(
             new GroupSettings
             {
@@ -97,7 +97,7 @@ public sealed class MigrationTests
             Cluster = TestCluster.With(("a", 4)),
         };
 
-    private static ListGroupsResponse.ListedGroup Listed(GroupHarness harness) =>
+    private static ListGroupsResponse.ListedGroup ListSingleGroup(GroupHarness harness) =>
         Assert.Single(harness.Send(new ListGroupsRequest(), 5).Respond<ListGroupsResponse>().Groups);
 
     private ErrorCode Heartbeat(GroupHarness harness) =>
@@ -106,7 +106,7 @@ public sealed class MigrationTests
 
     /// <summary>A classic consumer joins, for the first time or again, and takes its share.</summary>
     /// <param name="assigns">What it gives itself where it is the leader.</param>
-    private int[] ClassicJoins(GroupHarness harness, int[]? owned = null, int[]? assigns = null)
+    private int[] JoinAsClassicMember(GroupHarness harness, int[]? owned = null, int[]? assigns = null)
     {
         JoinGroupResponse Join()
         {

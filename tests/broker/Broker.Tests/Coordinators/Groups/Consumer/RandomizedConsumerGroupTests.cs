@@ -74,7 +74,7 @@ public sealed class RandomizedConsumerGroupTests
                     break;
             }
 
-            Check(consumers, harness, ref groupEpoch);
+            CheckInvariants(consumers, harness, ref groupEpoch);
             KeepAlive(consumers, harness, TimeSpan.FromMilliseconds(random.Next(400)));
         }
 
@@ -96,27 +96,27 @@ public sealed class RandomizedConsumerGroupTests
     private static void Settle(List<SimulatedConsumer> consumers, GroupHarness harness, ref int groupEpoch)
     {
         var until = harness.Now + SettlesWithin;
-        while (!HaveAll(consumers, harness.Cluster) || harness.Group("group").State != GroupState.Stable)
+        while (!AreAllPartitionsOwned(consumers, harness.Cluster) || harness.Group("group").State != GroupState.Stable)
         {
             Assert.True(harness.Now < until, $"GroupsGetStable: {harness.Group("group")}");
             foreach (var consumer in consumers)
             {
                 consumer.Reconcile();
                 consumer.Heartbeat();
-                Check(consumers, harness, ref groupEpoch);
+                CheckInvariants(consumers, harness, ref groupEpoch);
             }
 
             harness.Advance(TimeSpan.FromMilliseconds(200));
         }
     }
 
-    private static bool HaveAll(List<SimulatedConsumer> consumers, MetadataImage cluster)
+    private static bool AreAllPartitionsOwned(List<SimulatedConsumer> consumers, MetadataImage cluster)
     {
         var subscribed = SimulatedConsumer.AllOf(cluster, consumers.SelectMany(consumer => consumer.Topics).Distinct()).ToHashSet();
         return consumers.TrueForAll(consumer => consumer.IsReconciled) && subscribed.SetEquals(consumers.SelectMany(consumer => consumer.Owned));
     }
 
-    private static void Check(List<SimulatedConsumer> consumers, GroupHarness harness, ref int groupEpoch)
+    private static void CheckInvariants(List<SimulatedConsumer> consumers, GroupHarness harness, ref int groupEpoch)
     {
         var owned = consumers.SelectMany(consumer => consumer.Owned).ToList();
         Assert.True(owned.Count == owned.Distinct().Count(), "OneOwnerPerPartition");

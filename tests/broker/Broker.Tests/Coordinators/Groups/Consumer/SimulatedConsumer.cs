@@ -9,12 +9,12 @@ namespace Milena.Broker.Tests.Coordinators.Groups.Consumer;
 internal sealed class SimulatedConsumer(GroupHarness harness, string group, string id, string? instanceId = null)
 {
     private HashSet<(Guid Topic, int Partition)> _target = [];
-    private bool _hasNews;
+    private bool _mustReportOwned;
     private bool _lostResponse;
     private bool _hasSubscribed;
 
     /// <summary>The highest epoch that the member had under its id: it must not get a lower one.</summary>
-    private int _highest;
+    private int _highestEpoch;
 
     public string Id { get; private set; } = id;
 
@@ -49,7 +49,7 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
         _lostResponse = isResponseLost;
         if (!isResponseLost)
         {
-            Take(response);
+            ApplyResponse(response);
         }
 
         return response;
@@ -71,7 +71,7 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
 
         var kept = Owned.Where(_target.Contains).ToHashSet();
         Owned = kept.Count < Owned.Count ? kept : [.. _target];
-        _hasNews = true;
+        _mustReportOwned = true;
     }
 
     public ConsumerGroupHeartbeatResponse Leave(int epoch = -1)
@@ -79,16 +79,16 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
         var response = harness.Send(
             new ConsumerGroupHeartbeatRequest { GroupId = group, MemberId = Id, MemberEpoch = epoch, InstanceId = instanceId }, 1)
             .Respond<ConsumerGroupHeartbeatResponse>();
-        Forget();
+        ResetMembership();
         return response;
     }
 
     /// <summary>The process ends without a word, and another begins.</summary>
     public void Restart(string newId)
     {
-        Forget();
+        ResetMembership();
         Id = newId;
-        _highest = 0;
+        _highestEpoch = 0;
     }
 
     private ConsumerGroupHeartbeatRequest BuildHeartbeat(bool sendsAllFields)
@@ -117,7 +117,7 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
             request.SubscribedTopicRegex = Pattern ?? "";
         }
 
-        if (sendsAllFields || _hasNews)
+        if (sendsAllFields || _mustReportOwned)
         {
             var ownedByTopic = Owned.GroupBy(entry => entry.Topic)
                 .Select(topic => new ConsumerGroupHeartbeatRequest.TopicPartitionsStruct
@@ -131,32 +131,32 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
         return request;
     }
 
-    private void Forget()
+    private void ResetMembership()
     {
         IsMember = false;
         Epoch = 0;
-        _hasNews = false;
+        _mustReportOwned = false;
         _lostResponse = false;
         _hasSubscribed = false;
         Owned = [];
         _target = [];
     }
 
-    private void Take(ConsumerGroupHeartbeatResponse response)
+    private void ApplyResponse(ConsumerGroupHeartbeatResponse response)
     {
         Error = response.ErrorCode;
         if (Error != ErrorCode.None)
         {
             // Fenced, or unknown: the consumer drops what it has and joins again.
-            Forget();
+            ResetMembership();
             return;
         }
 
-        Assert.True(response.MemberEpoch >= _highest, $"EpochsOnlyGrow: {Id} had {_highest} and gets {response.MemberEpoch}.");
+        Assert.True(response.MemberEpoch >= _highestEpoch, $"EpochsOnlyGrow: {Id} had {_highestEpoch} and gets {response.MemberEpoch}.");
         IsMember = true;
         Epoch = response.MemberEpoch;
-        _highest = response.MemberEpoch;
-        _hasNews = false;
+        _highestEpoch = response.MemberEpoch;
+        _mustReportOwned = false;
         _hasSubscribed = false;
         Interval = TimeSpan.FromMilliseconds(response.HeartbeatIntervalMs);
         if (response.Assignment is { } assignment)
@@ -166,7 +166,7 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
     }
 
     /// <summary>Whether the consumer reads all that it is to read, and no more.</summary>
-    public bool IsReconciled => IsMember && !_hasNews && !_lostResponse && Owned.SetEquals(_target);
+    public bool IsReconciled => IsMember && !_mustReportOwned && !_lostResponse && Owned.SetEquals(_target);
 
     public static IEnumerable<(Guid Topic, int Partition)> AllOf(MetadataImage cluster, IEnumerable<string> topics) =>
         topics.Select(cluster.FindTopic).OfType<TopicImage>()

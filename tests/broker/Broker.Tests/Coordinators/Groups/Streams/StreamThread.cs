@@ -54,8 +54,8 @@ internal sealed class StreamThread(GroupHarness harness, string id, string? proc
         _endpointEpoch = response.EndpointInformationEpoch;
         if (response.ActiveTasks is not null)
         {
-            Active = Names(response.ActiveTasks);
-            Standby = Names(response.StandbyTasks!);
+            Active = FormatTaskIds(response.ActiveTasks);
+            Standby = FormatTaskIds(response.StandbyTasks!);
         }
 
         return response;
@@ -86,18 +86,18 @@ internal sealed class StreamThread(GroupHarness harness, string id, string? proc
 
         if (Epoch == 0 || _mustReport)
         {
-            request.ActiveTasks = Ids(Active);
-            request.StandbyTasks = Ids(Standby);
+            request.ActiveTasks = ParseTaskIds(Active);
+            request.StandbyTasks = ParseTaskIds(Standby);
             request.WarmupTasks = [];
         }
 
         return request;
     }
 
-    private static string[] Names(List<StreamsGroupHeartbeatResponse.TaskIds> tasks) =>
+    private static string[] FormatTaskIds(List<StreamsGroupHeartbeatResponse.TaskIds> tasks) =>
         [.. tasks.SelectMany(ids => ids.Partitions.Select(partition => $"{ids.SubtopologyId}_{partition}"))];
 
-    private static List<StreamsGroupHeartbeatRequest.TaskIds> Ids(string[] tasks) =>
+    private static List<StreamsGroupHeartbeatRequest.TaskIds> ParseTaskIds(string[] tasks) =>
     [
         .. tasks.Select(task => task.Split('_')).Select(task => new StreamsGroupHeartbeatRequest.TaskIds
         {

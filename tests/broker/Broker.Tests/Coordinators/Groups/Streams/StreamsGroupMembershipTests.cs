@@ -19,8 +19,8 @@ public sealed class StreamsGroupMembershipTests
     [Fact]
     public void A_task_goes_to_its_new_owner_only_after_the_former_has_given_it_up()
     {
-        var one = Joined("one");
-        var two = Joined("two");
+        var one = JoinMember("one");
+        var two = JoinMember("two");
         Assert.Equal((4, 0), (one.Active.Length, two.Active.Length));
         one.Beat();
         Assert.Equal(["0_0", "0_1"], one.Active);
@@ -75,7 +75,7 @@ public sealed class StreamsGroupMembershipTests
     public void The_tasks_of_a_silent_member_go_to_their_standby_copies()
     {
         _harness.Cluster = TestCluster.With(("in", 2), ("log", 2));
-        StreamThread[] members = [Joined("one"), Joined("two"), Joined("three"), Joined("four")];
+        StreamThread[] members = [JoinMember("one"), JoinMember("two"), JoinMember("three"), JoinMember("four")];
         _harness.Cluster = _harness.Cluster.WithGroupSetting(App, "streams.num.standby.replicas", "1");
         Settle(members);
         var silent = members.Single(member => member.Active.Contains("0_0"));
@@ -92,8 +92,8 @@ public sealed class StreamsGroupMembershipTests
     [Fact]
     public void A_member_that_keeps_revoked_tasks_is_removed_after_its_rebalance_timeout()
     {
-        var one = Joined("one");
-        var two = Joined("two");
+        var one = JoinMember("one");
+        var two = JoinMember("two");
         one.Beat(isLost: true);
         _harness.FailOver();
         _harness.Advance(TimeSpan.FromSeconds(20));
@@ -105,8 +105,8 @@ public sealed class StreamsGroupMembershipTests
     [Fact]
     public void A_member_commits_with_an_older_epoch_only_for_tasks_that_it_had_then()
     {
-        var one = Joined("one");
-        var two = Joined("two");
+        var one = JoinMember("one");
+        var two = JoinMember("two");
         Settle(one, two);
         var older = one.Epoch;
         two.Leave();
@@ -126,8 +126,8 @@ public sealed class StreamsGroupMembershipTests
     [Fact]
     public void A_request_to_shut_down_reaches_all_members_and_ends_with_the_last()
     {
-        var one = Joined("one");
-        var two = Joined("two");
+        var one = JoinMember("one");
+        var two = JoinMember("two");
         one.Beat(request =>
         {
             request.MemberEpoch = -1;
@@ -157,7 +157,7 @@ public sealed class StreamsGroupMembershipTests
     {
         Assert.Equal(ErrorCode.None, Commit("", -1, 2));
         var offsets = _harness.Group(App).Offsets;
-        var member = Joined("one");
+        var member = JoinMember("one");
         Assert.Equal(("streams", offsets), (_harness.Group(App).ProtocolType, _harness.Group(App).Offsets));
         Assert.Equal(ErrorCode.InconsistentGroupProtocol, JoinClassic(App).Respond<JoinGroupResponse>().ErrorCode);
         member.Leave();
@@ -177,7 +177,7 @@ public sealed class StreamsGroupMembershipTests
     public void A_deleted_group_leaves_no_record_that_compaction_would_keep()
     {
         ErrorCode Delete() => _harness.Send(new DeleteGroupsRequest { GroupsNames = [App] }, 2).Respond<DeleteGroupsResponse>().Results[0].ErrorCode;
-        var member = Joined("one");
+        var member = JoinMember("one");
         Assert.Equal(ErrorCode.NonEmptyGroup, Delete());
         member.Leave();
         Assert.Equal(ErrorCode.None, Delete());
@@ -225,7 +225,7 @@ public sealed class StreamsGroupMembershipTests
         Assert.Equal(9 * (seed - 1), members.Sum(member => member.Standby.Length));
     }
 
-    private StreamThread Joined(string id)
+    private StreamThread JoinMember(string id)
     {
         var member = new StreamThread(_harness, id);
         Assert.Equal(ErrorCode.None, member.Beat().ErrorCode);

@@ -40,7 +40,7 @@ public sealed class StreamsTopologyTests
     {
         var missing = new List<CreateTopicsRequest.CreatableTopic>();
         new GroupCoordinator(AtOnce, Guid.NewGuid, () => _harness.Cluster).Handle(
-            new CoordinatorRequest(Running("one", Join).Request(), 0, "client", "/10.0.0.1", this) { TopicsToCreate = missing },
+            new CoordinatorRequest(CreateMember("one", Join).Request(), 0, "client", "/10.0.0.1", this) { TopicsToCreate = missing },
             _harness.Now,
             new CoordinatorEffects());
         Assert.Equal(
@@ -51,23 +51,23 @@ public sealed class StreamsTopologyTests
     [Fact]
     public void Tasks_are_assigned_only_while_all_topics_are_there_and_have_the_right_sizes()
     {
-        var member = Running("one", Join);
+        var member = CreateMember("one", Join);
         _harness.Cluster = TestCluster.With(("a", 2));
-        AssertObstacle(member, StreamsStatus.MissingSourceTopics, "The topology reads topics that do not exist: b. Create them.");
+        AssertNotReady(member, StreamsStatus.MissingSourceTopics, "The topology reads topics that do not exist: b. Create them.");
         _harness.Cluster = _harness.Cluster.WithTopic("b", 3);
-        AssertObstacle(member, StreamsStatus.MissingInternalTopics, "Waiting for the creation of internal topics: grouped, joined, log");
+        AssertNotReady(member, StreamsStatus.MissingInternalTopics, "Waiting for the creation of internal topics: grouped, joined, log");
         _harness.Cluster = _harness.Cluster.WithTopic("joined", 3).WithTopic("grouped", 3).WithTopic("log", 3);
         Assert.Empty(member.Beat().Status!);
         Assert.Equal(["0_0", "0_1", "1_0", "1_1", "1_2", "2_0", "2_1", "2_2"], member.Active);
         _harness.Cluster = _harness.Cluster.WithTopic("log", 4);
-        AssertObstacle(
+        AssertNotReady(
             member, StreamsStatus.IncorrectlyPartitionedTopics,
                 "The internal topic log has 4 partitions, and the topology needs 3. Reset the application.");
     }
 
     [Fact]
-    public void Source_topics_that_are_joined_must_have_equally_many_partitions() => AssertObstacle(
-        Running("one", new Subtopology { SubtopologyId = "0", SourceTopics = ["a", "b"], CopartitionGroups = [new() { SourceTopics = [0, 1] }] }),
+    public void Source_topics_that_are_joined_must_have_equally_many_partitions() => AssertNotReady(
+        CreateMember("one", new Subtopology { SubtopologyId = "0", SourceTopics = ["a", "b"], CopartitionGroups = [new() { SourceTopics = [0, 1] }] }),
         StreamsStatus.IncorrectlyPartitionedTopics,
         "Topics that are read together need equal partition counts, and these differ: a=2, b=3.");
 
@@ -85,7 +85,7 @@ public sealed class StreamsTopologyTests
             [new() { SubtopologyId = "0", RepartitionSourceTopics = [new() { Name = "loop" }], RepartitionSinkTopics = ["loop"] }],
             [.. Enumerable.Range(0, 2_001).Select(number => new Subtopology { SubtopologyId = $"{number}", SourceTopics = ["a"] })],
         ];
-        Assert.All(wrong, parts => Assert.Equal(ErrorCode.StreamsInvalidTopology, Running("one", parts).Beat().ErrorCode));
+        Assert.All(wrong, parts => Assert.Equal(ErrorCode.StreamsInvalidTopology, CreateMember("one", parts).Beat().ErrorCode));
         Assert.Empty(_harness.Log);
     }
 
@@ -105,14 +105,14 @@ public sealed class StreamsTopologyTests
     {
         _harness.Cluster = TestCluster.With(("a", 500));
         var parts = Enumerable.Range(0, 1_000).Select(number => new Subtopology { SubtopologyId = $"{number}", SourceTopics = ["a"] });
-        Assert.Contains("has 500000 tasks", Running("one", [.. parts]).Beat().ErrorMessage, StringComparison.Ordinal);
+        Assert.Contains("has 500000 tasks", CreateMember("one", [.. parts]).Beat().ErrorMessage, StringComparison.Ordinal);
     }
 
     [Fact]
     public void The_topology_changes_only_while_the_group_is_empty()
     {
-        var former = Running("one", Reading("a"));
-        var changed = Running("two", Reading("b"));
+        var former = CreateMember("one", Reading("a"));
+        var changed = CreateMember("two", Reading("b"));
         former.Beat();
         _harness.FailOver();
         Assert.Equal(ErrorCode.InvalidRequest, changed.Beat().ErrorCode);
@@ -125,14 +125,14 @@ public sealed class StreamsTopologyTests
     public void A_member_with_an_older_topology_is_notified_that_it_is_behind()
     {
         new StreamThread(_harness, "one") { Topology = new() { Epoch = 1, Subtopologies = [Reading("a")] } }.Beat();
-        Assert.Equal([StreamsStatus.StaleTopology], StreamThread.StatusOf(Running("two", Reading("b")).Beat()));
+        Assert.Equal([StreamsStatus.StaleTopology], StreamThread.StatusOf(CreateMember("two", Reading("b")).Beat()));
     }
 
     private static Subtopology Reading(string topic) => new() { SubtopologyId = "0", SourceTopics = [topic] };
 
-    private StreamThread Running(string id, params Subtopology[] parts) => new(_harness, id) { Topology = new() { Subtopologies = [.. parts] } };
+    private StreamThread CreateMember(string id, params Subtopology[] parts) => new(_harness, id) { Topology = new() { Subtopologies = [.. parts] } };
 
-    private void AssertObstacle(StreamThread member, StreamsStatus code, string detail)
+    private void AssertNotReady(StreamThread member, StreamsStatus code, string detail)
     {
         var response = member.Beat();
         var status = Assert.Single(response.Status!);

@@ -19,8 +19,8 @@ public sealed class BalancePlanTests
         Assert.InRange(plan.Count(move => move.Copies), 86, 90);
         Assert.All(plan.Where(move => move.Copies), move => Assert.Equal([4], move.To.Except(move.From)));
         var after = plan.Aggregate(image, Clusters.After);
-        Assert.All(after.Brokers.Keys, id => Assert.InRange(after.Held(id), 86, 94));
-        Assert.All(after.Brokers.Keys, id => Assert.InRange(after.Preferred(id), 28, 32));
+        Assert.All(after.Brokers.Keys, id => Assert.InRange(after.CountReplicas(id), 86, 94));
+        Assert.All(after.Brokers.Keys, id => Assert.InRange(after.CountPreferredLeaders(id), 28, 32));
         Assert.All(after.TopicsById.Values, topic => Assert.InRange(topic.Partitions.Count(partition => partition.Replicas.Contains(4)), 12, 17));
     }
 
@@ -80,7 +80,7 @@ public sealed class BalancePlanTests
         Assert.Equal(4, plan.Length);
         Assert.All(plan, move => Assert.Equal([3, 4], move.To.Order()));
         var after = plan.Aggregate(image, Clusters.After);
-        Assert.Equal((2, 2), (after.Preferred(3), after.Preferred(4)));
+        Assert.Equal((2, 2), (after.CountPreferredLeaders(3), after.CountPreferredLeaders(4)));
     }
 
     [Fact]
@@ -91,7 +91,7 @@ public sealed class BalancePlanTests
         var plan = BalancePlanner.Plan(image, Even());
         Assert.Equal(3, plan.Length);
         Assert.All(plan, move => Assert.False(move.Copies));
-        Assert.Equal(3, plan.Aggregate(image, Clusters.After).Preferred(2));
+        Assert.Equal(3, plan.Aggregate(image, Clusters.After).CountPreferredLeaders(2));
     }
 
     [Fact]

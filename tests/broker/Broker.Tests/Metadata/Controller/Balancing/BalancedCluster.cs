@@ -11,14 +11,14 @@ namespace Milena.Broker.Tests.Metadata.Controller.Balancing;
 internal sealed class BalancedCluster
 {
     private Balancer _balancer;
-    private PreferredLeaderRestorer _returns;
+    private PreferredLeaderRestorer _leaderRestorer;
     private TimeSpan _now;
 
     private BalancedCluster(MetadataImage image)
     {
         Image = image;
-        _balancer = New();
-        _returns = NewReturns();
+        _balancer = CreateBalancer();
+        _leaderRestorer = CreateLeaderRestorer();
     }
 
     public MetadataImage Image { get; private set; }
@@ -46,8 +46,8 @@ internal sealed class BalancedCluster
     /// <summary>The next controller knows nothing of what this one began.</summary>
     public void FailOver()
     {
-        _balancer = New();
-        _returns = NewReturns();
+        _balancer = CreateBalancer();
+        _leaderRestorer = CreateLeaderRestorer();
     }
 
     /// <returns>How many records the controller wrote.</returns>
@@ -64,7 +64,7 @@ internal sealed class BalancedCluster
     public int ReturnLeaders(StaticSettings? settings = null)
     {
         Wait(TimeSpan.FromSeconds(1));
-        var records = _returns.Reconcile(Image, Decisions.Context(settings));
+        var records = _leaderRestorer.Reconcile(Image, Decisions.Context(settings));
         Apply([.. records]);
         return records.Count;
     }
@@ -73,7 +73,7 @@ internal sealed class BalancedCluster
     public void Synchronize(Func<int, bool>? partitions = null)
     {
         foreach (var (topic, index, partition)
-            in Image.All().Where(entry => IsThere(entry.Partition.Leader) && partitions?.Invoke(entry.Index) != false).ToList())
+            in Image.All().Where(entry => IsUnfenced(entry.Partition.Leader) && partitions?.Invoke(entry.Index) != false).ToList())
         {
             Synchronize(topic, index, partition);
         }
@@ -83,7 +83,7 @@ internal sealed class BalancedCluster
     public void CatchUp(int max = int.MaxValue)
     {
         foreach (var (topic, index, partition)
-            in UnderWay.Where(entry => entry.Partition.AddingReplicas.All(IsThere) && IsThere(entry.Partition.Leader)).Take(max).ToList())
+            in UnderWay.Where(entry => entry.Partition.AddingReplicas.All(IsUnfenced) && IsUnfenced(entry.Partition.Leader)).Take(max).ToList())
         {
             Synchronize(topic, index, partition);
         }
@@ -114,9 +114,9 @@ internal sealed class BalancedCluster
         return ((AlterPartitionReassignmentsResponse)decision.Response).Responses[0].Partitions[0].ErrorCode;
     }
 
-    public void Kill(int broker) => Beat(broker, beat => beat.WantFence = true);
+    public void Kill(int broker) => SendHeartbeat(broker, beat => beat.WantFence = true);
 
-    public void Return(int broker) => Beat(broker, beat => beat.CurrentMetadataOffset = Image.Offset);
+    public void Return(int broker) => SendHeartbeat(broker, beat => beat.CurrentMetadataOffset = Image.Offset);
 
     private void Synchronize(TopicImage topic, int index, PartitionRegistration partition)
     {
@@ -138,7 +138,7 @@ internal sealed class BalancedCluster
                             PartitionEpoch = partition.PartitionEpoch,
                             NewIsrWithEpochs =
                             [
-                                .. partition.Replicas.Where(IsThere)
+                                .. partition.Replicas.Where(IsUnfenced)
                                     .Select(id => new AlterPartitionRequest.BrokerState { BrokerId = id, BrokerEpoch = Image.Brokers[id].Epoch })
                             ],
                         },
@@ -149,16 +149,16 @@ internal sealed class BalancedCluster
         Apply([.. AlterPartitionDecision.Decide(Image, request, Decisions.Context()).Records]);
     }
 
-    private PreferredLeaderRestorer NewReturns() => new(() => _now);
+    private PreferredLeaderRestorer CreateLeaderRestorer() => new(() => _now);
 
-    private Balancer New() => new(() => _now, Notes.Add);
+    private Balancer CreateBalancer() => new(() => _now, Notes.Add);
 
-    private void Beat(int broker, Action<BrokerHeartbeatRequest> configure)
+    private void SendHeartbeat(int broker, Action<BrokerHeartbeatRequest> configure)
     {
         var beat = new BrokerHeartbeatRequest { BrokerId = broker, BrokerEpoch = Image.Brokers[broker].Epoch };
         configure(beat);
         Apply([.. BrokerHeartbeatDecision.Decide(Image, beat, Decisions.Context()).Records]);
     }
 
-    private bool IsThere(int id) => Image.Brokers.TryGetValue(id, out var broker) && !broker.Fenced;
+    private bool IsUnfenced(int id) => Image.Brokers.TryGetValue(id, out var broker) && !broker.Fenced;
 }

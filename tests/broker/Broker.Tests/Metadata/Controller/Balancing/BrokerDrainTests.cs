@@ -20,8 +20,8 @@ public sealed class BrokerDrainTests
         Assert.DoesNotContain(cluster.Image.All(), entry => entry.Partition.Leader == 3 || entry.Partition.Replicas[0] == 3);
         Assert.Equal(24, Progress(cluster).Replicas);
         cluster.Settle(maxUnderWay: 10);
-        Assert.Equal((0, true), (cluster.Image.Held(3), Progress(cluster).IsEmpty));
-        Assert.Equal((12, 12), (cluster.Image.Held(4), cluster.Image.Held(5)));
+        Assert.Equal((0, true), (cluster.Image.CountReplicas(3), Progress(cluster).IsEmpty));
+        Assert.Equal((12, 12), (cluster.Image.CountReplicas(4), cluster.Image.CountReplicas(5)));
         Assert.All(cluster.Image.All(), entry => Assert.Equal(3, entry.Partition.Isr.Length));
         Assert.Equal(
             ["Broker 3 is to be emptied, of 24 replicas", "Broker 3 holds no replica any more: it can be stopped and unregistered"], cluster.Notes);
@@ -62,7 +62,7 @@ public sealed class BrokerDrainTests
         Assert.Equal(10, cluster.Round());
         cluster.Apply(Clusters.Leaving(3, isLeaving: false));
         cluster.Settle();
-        Assert.Equal((14, 10), (cluster.Image.Held(3), cluster.Image.Held(4)));
+        Assert.Equal((14, 10), (cluster.Image.CountReplicas(3), cluster.Image.CountReplicas(4)));
         Assert.Equal("Broker 3 is not to be emptied any more", cluster.Notes[^1]);
     }
 
@@ -74,7 +74,7 @@ public sealed class BrokerDrainTests
         cluster.Settle();
         cluster.Wait(TimeSpan.FromHours(1));
         cluster.Settle();
-        Assert.Equal(24, cluster.Image.Held(3));
+        Assert.Equal(24, cluster.Image.CountReplicas(3));
         Assert.StartsWith(
             "Broker 3 cannot be emptied of its last 24 replicas: 24 partitions have a replica on each of the 2 brokers",
             Assert.Single(cluster.Notes));
@@ -83,7 +83,7 @@ public sealed class BrokerDrainTests
         Assert.DoesNotContain(cluster.Image.All(), entry => entry.Partition.Leader == 3);
         cluster.Apply(Images.Broker(4, epoch: 4));
         cluster.Settle(maxUnderWay: 10);
-        Assert.Equal((0, 24, 3), (cluster.Image.Held(3), cluster.Image.Held(4), cluster.Notes.Count));
+        Assert.Equal((0, 24, 3), (cluster.Image.CountReplicas(3), cluster.Image.CountReplicas(4), cluster.Notes.Count));
     }
 
     [Fact]
@@ -92,10 +92,10 @@ public sealed class BrokerDrainTests
         var cluster = BalancedCluster.Of(4);
         cluster.Kill(3);
         cluster.Settle();
-        Assert.Equal(24, cluster.Image.Held(3));
+        Assert.Equal(24, cluster.Image.CountReplicas(3));
         cluster.Apply(Clusters.Leaving(3));
         cluster.Settle();
-        Assert.Equal((0, 24), (cluster.Image.Held(3), cluster.Image.Held(4)));
+        Assert.Equal((0, 24), (cluster.Image.CountReplicas(3), cluster.Image.CountReplicas(4)));
         cluster.Apply([.. UnregisterBrokerDecision.Decide(cluster.Image, new UnregisterBrokerRequest { BrokerId = 3 }, Decisions.Context()).Records]);
         Assert.Empty(cluster.Image.ConfigOf(ConfigResource.Broker(3)));
         cluster.Apply(Images.Broker(3, epoch: 77));
@@ -111,10 +111,10 @@ public sealed class BrokerDrainTests
         Assert.Equal(3, cluster.Round());
         Assert.Equal(ErrorCode.None, cluster.Reassign("topic-0", 1, null));
         cluster.Settle();
-        Assert.Equal(1, cluster.Image.Held(3));
+        Assert.Equal(1, cluster.Image.CountReplicas(3));
         cluster.Wait(TimeSpan.FromMinutes(15));
         cluster.Settle();
-        Assert.Equal(0, cluster.Image.Held(3));
+        Assert.Equal(0, cluster.Image.CountReplicas(3));
     }
 
     [Fact]
@@ -130,7 +130,7 @@ public sealed class BrokerDrainTests
         cluster.Round();
         Assert.DoesNotContain(cluster.UnderWay, entry => entry.Partition.AddingReplicas.Contains(4));
         cluster.Settle();
-        Assert.Equal((0, 0, 24), (cluster.Image.Held(3), cluster.Image.Held(4), cluster.Image.Held(5)));
+        Assert.Equal((0, 0, 24), (cluster.Image.CountReplicas(3), cluster.Image.CountReplicas(4), cluster.Image.CountReplicas(5)));
     }
 
     [Fact]
@@ -164,9 +164,9 @@ public sealed class BrokerDrainTests
             {
                 Disturb(cluster, random);
                 // Some begin to count only when their broker is back; then no others are begun.
-                var before = Copying(cluster);
+                var before = CountActiveMoves(cluster);
                 cluster.Round();
-                Assert.True(Copying(cluster) <= Math.Max(before, 10), $"Seed {seed}: too many at once.");
+                Assert.True(CountActiveMoves(cluster) <= Math.Max(before, 10), $"Seed {seed}: too many at once.");
                 cluster.CatchUp(random.Next(4));
             }
 
@@ -179,14 +179,14 @@ public sealed class BrokerDrainTests
             cluster.Settle();
             cluster.Wait(Respect);
             cluster.Settle();
-            Assert.True(cluster.Image.Held(3) == 0 && !cluster.UnderWay.Any(), $"Seed {seed}: {cluster.Image.Held(3)} replicas are left.");
+            Assert.True(cluster.Image.CountReplicas(3) == 0 && !cluster.UnderWay.Any(), $"Seed {seed}: {cluster.Image.CountReplicas(3)} replicas are left.");
             Assert.All(cluster.Image.All(), entry => Assert.Equal(3, entry.Partition.Replicas.Length));
         }
     }
 
     private static readonly TimeSpan Respect = TimeSpan.FromMinutes(15);
 
-    private static int Copying(BalancedCluster cluster) =>
+    private static int CountActiveMoves(BalancedCluster cluster) =>
         cluster.UnderWay.Count(entry => entry.Partition.AddingReplicas.All(id => !cluster.Image.Brokers[id].Fenced));
 
     private static void Disturb(BalancedCluster cluster, Random random)

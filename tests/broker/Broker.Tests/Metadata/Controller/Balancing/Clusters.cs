@@ -50,9 +50,9 @@ internal static class Clusters
         image.TopicsById.Values.OrderBy(topic => topic.Name, StringComparer.Ordinal)
             .SelectMany(topic => topic.Partitions.Select((partition, index) => (topic, index, partition)));
 
-    public static int Held(this MetadataImage image, int broker) => image.All().Count(entry => entry.Partition.Replicas.Contains(broker));
+    public static int CountReplicas(this MetadataImage image, int broker) => image.All().Count(entry => entry.Partition.Replicas.Contains(broker));
 
-    public static int Preferred(this MetadataImage image, int broker) => image.All().Count(entry => entry.Partition.Replicas[0] == broker);
+    public static int CountPreferredLeaders(this MetadataImage image, int broker) => image.All().Count(entry => entry.Partition.Replicas[0] == broker);
 
     /// <summary>The image once a move has ended.</summary>
     public static MetadataImage After(this MetadataImage image, PartitionMove move) => image.Apply(new PartitionChangeRecord

@@ -10,7 +10,7 @@ internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, Immutable
 {
     private readonly MetadataImage _after = plan.Aggregate(image, Clusters.After);
 
-    private readonly HashSet<int> _takers = [.. image.Brokers.Values
+    private readonly HashSet<int> _eligibleBrokers = [.. image.Brokers.Values
         .Where(broker => !broker.Fenced && !broker.InControlledShutdown && !goal.Leaving.Contains(broker.Id) && !goal.Resting.Contains(broker.Id))
         .Select(broker => broker.Id)];
 
@@ -21,22 +21,22 @@ internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, Immutable
 
     public void All()
     {
-        OneMoveAPartition();
-        TheSameAgain();
+        AssertOneMovePerPartition();
+        AssertDeterministic();
         NothingIsLeftToPlan();
-        Assert.All(plan, EachMoveIsProper);
-        Assert.All(image.All(), entry => WhatHasToGoIsGone(entry.Topic, entry.Index, entry.Partition));
-        NoPairIsUnevenThatCouldBeEven();
+        Assert.All(plan, AssertValidMove);
+        Assert.All(image.All(), entry => AssertLeavingReplicasAreMoved(entry.Topic, entry.Index, entry.Partition));
+        AssertBalanced();
         NotMoreMovesThanNeeded();
     }
 
-    private void OneMoveAPartition() => Assert.Equal(plan.Length, plan.Select(move => (move.TopicId, move.Partition)).Distinct().Count());
+    private void AssertOneMovePerPartition() => Assert.Equal(plan.Length, plan.Select(move => (move.TopicId, move.Partition)).Distinct().Count());
 
-    private void TheSameAgain() => Assert.Equal(plan.Select(Text), BalancePlanner.Plan(image, goal).Select(Text));
+    private void AssertDeterministic() => Assert.Equal(plan.Select(FormatMove), BalancePlanner.Plan(image, goal).Select(FormatMove));
 
-    private void NothingIsLeftToPlan() => Assert.Equal([], BalancePlanner.Plan(_after, goal).Select(Text));
+    private void NothingIsLeftToPlan() => Assert.Equal([], BalancePlanner.Plan(_after, goal).Select(FormatMove));
 
-    private void EachMoveIsProper(PartitionMove move)
+    private void AssertValidMove(PartitionMove move)
     {
         var was = image.FindTopic(move.TopicId)!.Partitions[move.Partition];
         Assert.False(Reassignment.IsInProgress(was), "It was on its way.");
@@ -44,44 +44,44 @@ internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, Immutable
         Assert.Equal(was.Replicas, move.From);
         Assert.Equal((move.From.Length, move.From.Length), (move.To.Length, move.To.Distinct().Count()));
         Assert.NotEqual(move.From, move.To);
-        Assert.All(move.To.Except(move.From), id => Assert.Contains(id, _takers));
+        Assert.All(move.To.Except(move.From), id => Assert.Contains(id, _eligibleBrokers));
         Assert.All(
             move.From.Except(move.To),
-            id => Assert.True(_leaving.Contains(id) || (goal.Even && _takers.Contains(id)), $"{id} had no reason to lose a replica."));
+            id => Assert.True(_leaving.Contains(id) || (goal.Even && _eligibleBrokers.Contains(id)), $"{id} had no reason to lose a replica."));
         var racks = move.From.Except(move.To).Any(_leaving.Contains) ? MaxRacks(move) : int.MaxValue;
-        Assert.True(Spread(move.To) >= Math.Min(Spread(move.From), racks), $"{Text(move)} lies on fewer racks.");
+        Assert.True(CountRacks(move.To) >= Math.Min(CountRacks(move.From), racks), $"{FormatMove(move)} lies on fewer racks.");
         Assert.True(goal.Even || move.Copies, "Nobody asked for another order.");
     }
 
-    private void WhatHasToGoIsGone(TopicImage topic, int index, PartitionRegistration was)
+    private void AssertLeavingReplicasAreMoved(TopicImage topic, int index, PartitionRegistration was)
     {
         var going = was.Replicas.Count(_leaving.Contains);
         var mayMove = !Reassignment.IsInProgress(was) && was.Leader != PartitionRegistration.NoLeader && !goal.IsHeld(topic.Id, index);
-        var isPossible = _takers.Count(id => !was.Replicas.Contains(id)) >= going;
+        var isPossible = _eligibleBrokers.Count(id => !was.Replicas.Contains(id)) >= going;
         var now = _after.FindTopic(topic.Id)!.Partitions[index].Replicas.Count(_leaving.Contains);
         Assert.Equal(mayMove && isPossible ? 0 : going, now);
     }
 
-    private void NoPairIsUnevenThatCouldBeEven()
+    private void AssertBalanced()
     {
-        if (!goal.Even || _takers.Count < 2)
+        if (!goal.Even || _eligibleBrokers.Count < 2)
         {
             return;
         }
 
-        var held = _takers.ToDictionary(id => id, id => _after.All().Count(entry => Target(entry.Partition).Contains(id)));
-        var preferred = _takers.ToDictionary(id => id, id => _after.All().Count(entry => Target(entry.Partition)[0] == id));
-        var replicas = BalancePlanner.Tolerance(held.Values.Sum(), _takers.Count);
-        var leaders = BalancePlanner.Tolerance(preferred.Values.Sum(), _takers.Count);
+        var held = _eligibleBrokers.ToDictionary(id => id, id => _after.All().Count(entry => Target(entry.Partition).Contains(id)));
+        var preferred = _eligibleBrokers.ToDictionary(id => id, id => _after.All().Count(entry => Target(entry.Partition)[0] == id));
+        var replicas = BalancePlanner.Tolerance(held.Values.Sum(), _eligibleBrokers.Count);
+        var leaders = BalancePlanner.Tolerance(preferred.Values.Sum(), _eligibleBrokers.Count);
         foreach (var (topic, index, partition) in _after.All().Where(entry => MayMove(entry.Topic, entry.Index, entry.Partition)))
         {
-            foreach (var source in partition.Replicas.Where(_takers.Contains))
+            foreach (var source in partition.Replicas.Where(_eligibleBrokers.Contains))
             {
-                Assert.DoesNotContain(_takers.Except(partition.Replicas), target => held[source] - held[target] > replicas
-                    && Spread(partition.Replicas.Replace(source, target)) >= Spread(partition.Replicas));
+                Assert.DoesNotContain(_eligibleBrokers.Except(partition.Replicas), target => held[source] - held[target] > replicas
+                    && CountRacks(partition.Replicas.Replace(source, target)) >= CountRacks(partition.Replicas));
                 Assert.True(
                     source != partition.Replicas[0]
-                        || partition.Replicas.Where(_takers.Contains).All(other => preferred[source] - preferred[other] <= leaders),
+                        || partition.Replicas.Where(_eligibleBrokers.Contains).All(other => preferred[source] - preferred[other] <= leaders),
                     $"{topic.Name}-{index}: {source} leads too much.");
             }
         }
@@ -101,11 +101,11 @@ internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, Immutable
     private void NotMoreMovesThanNeeded()
     {
         var going = image.All().Count(entry => entry.Partition.Replicas.Any(_leaving.Contains));
-        var held = _takers.ToDictionary(id => id, id => image.All().Count(entry => Target(entry.Partition).Contains(id)));
-        var mean = _takers.Count == 0 ? 0 : (double)held.Values.Sum() / _takers.Count;
+        var held = _eligibleBrokers.ToDictionary(id => id, id => image.All().Count(entry => Target(entry.Partition).Contains(id)));
+        var mean = _eligibleBrokers.Count == 0 ? 0 : (double)held.Values.Sum() / _eligibleBrokers.Count;
         var above = goal.Even ? held.Values.Sum(count => Math.Max(0, count - mean)) : 0;
         var copies = plan.Count(move => move.Copies);
-        Assert.True(copies <= going + (2 * above) + _takers.Count, $"{copies} moves for {going} that have to go and {above} too many.");
+        Assert.True(copies <= going + (2 * above) + _eligibleBrokers.Count, $"{copies} moves for {going} that have to go and {above} too many.");
         Assert.True(goal.Even || copies <= going, $"{copies} moves for {going}.");
     }
 
@@ -114,7 +114,7 @@ internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, Immutable
 
     private static ImmutableArray<int> Target(PartitionRegistration partition) => [.. partition.Replicas.Except(partition.RemovingReplicas)];
 
-    private int Spread(IEnumerable<int> replicas) =>
+    private int CountRacks(IEnumerable<int> replicas) =>
         replicas.Where(image.Brokers.ContainsKey).Select(id => image.Brokers[id].Rack).Distinct().Count();
 
     /// <summary>The most racks that a partition can lie on when what has to go is gone.</summary>
@@ -122,9 +122,9 @@ internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, Immutable
     {
         var staying = move.From.Where(id => !_leaving.Contains(id)).ToList();
         var racks = staying.Where(image.Brokers.ContainsKey).Select(id => image.Brokers[id].Rack);
-        var further = _takers.Select(id => image.Brokers[id].Rack).Except(racks).Count();
-        return Spread(staying) + Math.Min(further, move.From.Length - staying.Count);
+        var further = _eligibleBrokers.Select(id => image.Brokers[id].Rack).Except(racks).Count();
+        return CountRacks(staying) + Math.Min(further, move.From.Length - staying.Count);
     }
 
-    private static string Text(PartitionMove move) => $"{move.Topic}-{move.Partition}: {string.Join(',', move.From)} to {string.Join(',', move.To)}";
+    private static string FormatMove(PartitionMove move) => $"{move.Topic}-{move.Partition}: {string.Join(',', move.From)} to {string.Join(',', move.To)}";
 }

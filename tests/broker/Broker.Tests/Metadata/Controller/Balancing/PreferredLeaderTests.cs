@@ -10,7 +10,7 @@ public sealed class PreferredLeaderTests
 
     private readonly BalancedCluster _cluster;
 
-    public PreferredLeaderTests() => _cluster = Of(partitions: 12);
+    public PreferredLeaderTests() => _cluster = CreateCluster(partitions: 12);
 
     [Fact]
     public void A_broker_that_is_in_sync_everywhere_gets_its_leaders_back_at_once()
@@ -20,7 +20,7 @@ public sealed class PreferredLeaderTests
         Assert.Equal(0, _cluster.ReturnLeaders());
         _cluster.Synchronize();
         Assert.Equal(Preferred, _cluster.ReturnLeaders());
-        Assert.Equal(Preferred, Led(1));
+        Assert.Equal(Preferred, CountLedPartitions(1));
         Assert.Equal(0, _cluster.ReturnLeaders());
     }
 
@@ -66,7 +66,7 @@ public sealed class PreferredLeaderTests
         {
             _cluster.Wait(TimeSpan.FromSeconds(10));
             Leave(1);
-            Come(1);
+            RejoinInSync(1);
             Assert.Equal(0, _cluster.ReturnLeaders());
         }
 
@@ -79,7 +79,7 @@ public sealed class PreferredLeaderTests
     public void A_controller_that_has_just_come_gives_back_what_it_finds()
     {
         Leave(1);
-        Come(1);
+        RejoinInSync(1);
         _cluster.FailOver();
         Assert.Equal(0, _cluster.ReturnLeaders());
         Assert.Equal(Preferred, _cluster.ReturnLeaders());
@@ -90,7 +90,7 @@ public sealed class PreferredLeaderTests
     {
         var settings = new StaticSettings(new Dictionary<string, string> { ["auto.leader.rebalance.enable"] = "false" });
         Leave(1);
-        Come(1);
+        RejoinInSync(1);
         Assert.Equal(0, _cluster.ReturnLeaders(settings) + _cluster.ReturnLeaders(settings) + _cluster.ReturnLeaders(settings));
     }
 
@@ -99,7 +99,7 @@ public sealed class PreferredLeaderTests
     {
         _cluster.Apply(Clusters.Setting(OwnBrokerSettings.LeaderReturnMs, "-1"));
         Leave(1);
-        Come(1);
+        RejoinInSync(1);
         Assert.Equal(0, _cluster.ReturnLeaders() + _cluster.ReturnLeaders() + _cluster.ReturnLeaders());
     }
 
@@ -108,7 +108,7 @@ public sealed class PreferredLeaderTests
     {
         _cluster.Kill(1);
         _cluster.Apply(Images.Broker(1, epoch: 100));
-        Come(1);
+        RejoinInSync(1);
         Assert.Equal(0, _cluster.ReturnLeaders());
         Assert.Equal(Preferred, _cluster.ReturnLeaders());
     }
@@ -116,7 +116,7 @@ public sealed class PreferredLeaderTests
     [Fact]
     public void More_leaders_than_may_change_at_once_come_back_one_round_after_the_other()
     {
-        var large = Of(partitions: 900);
+        var large = CreateCluster(partitions: 900);
         large.Kill(1);
         Assert.Equal(0, large.ReturnLeaders());
         large.Return(1);
@@ -124,7 +124,7 @@ public sealed class PreferredLeaderTests
         Assert.Equal([0, 500, 100, 0], Enumerable.Range(0, 4).Select(_ => large.ReturnLeaders()));
     }
 
-    private static BalancedCluster Of(int partitions)
+    private static BalancedCluster CreateCluster(int partitions)
     {
         var cluster = BalancedCluster.Of(3, partitions: partitions);
         Assert.Equal(0, cluster.ReturnLeaders());
@@ -135,10 +135,10 @@ public sealed class PreferredLeaderTests
     {
         _cluster.Kill(broker);
         Assert.Equal(0, _cluster.ReturnLeaders());
-        Assert.Equal(0, Led(broker));
+        Assert.Equal(0, CountLedPartitions(broker));
     }
 
-    private void Come(int broker)
+    private void RejoinInSync(int broker)
     {
         _cluster.Return(broker);
         _cluster.Synchronize();
@@ -148,7 +148,7 @@ public sealed class PreferredLeaderTests
     private int SecondsUntilItLeads()
     {
         Leave(1);
-        Come(1);
+        RejoinInSync(1);
         // The round in which the controller sees it come.
         Assert.Equal(0, _cluster.ReturnLeaders());
         var seconds = 1;
@@ -160,5 +160,5 @@ public sealed class PreferredLeaderTests
         return seconds;
     }
 
-    private int Led(int broker) => _cluster.Image.All().Count(entry => entry.Partition.Leader == broker);
+    private int CountLedPartitions(int broker) => _cluster.Image.All().Count(entry => entry.Partition.Leader == broker);
 }

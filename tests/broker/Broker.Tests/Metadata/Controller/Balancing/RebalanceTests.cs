@@ -13,10 +13,10 @@ public sealed class RebalanceTests
     {
         var cluster = BalancedCluster.Of(4);
         cluster.Settle();
-        Assert.Equal(0, cluster.Image.Held(4));
+        Assert.Equal(0, cluster.Image.CountReplicas(4));
         cluster.Enable().Settle();
-        Assert.InRange(cluster.Image.Held(4), 17, 18);
-        Assert.InRange(cluster.Image.Preferred(4), 5, 7);
+        Assert.InRange(cluster.Image.CountReplicas(4), 17, 18);
+        Assert.InRange(cluster.Image.CountPreferredLeaders(4), 5, 7);
     }
 
     [Fact]
@@ -29,7 +29,7 @@ public sealed class RebalanceTests
         cluster.CatchUp(max: 1);
         Assert.Equal(1, cluster.Round());
         cluster.Settle(maxUnderWay: 3);
-        Assert.InRange(cluster.Image.Held(4), 17, 18);
+        Assert.InRange(cluster.Image.CountReplicas(4), 17, 18);
     }
 
     [Fact]
@@ -57,10 +57,10 @@ public sealed class RebalanceTests
         cluster.Kill(2);
         cluster.Apply(Images.Broker(4, epoch: 4));
         cluster.Settle();
-        Assert.Equal((24, 0), (cluster.Image.Held(2), cluster.Image.Held(4)));
+        Assert.Equal((24, 0), (cluster.Image.CountReplicas(2), cluster.Image.CountReplicas(4)));
         cluster.Return(2);
         cluster.Settle();
-        Assert.InRange(cluster.Image.Held(4), 17, 18);
+        Assert.InRange(cluster.Image.CountReplicas(4), 17, 18);
     }
 
     [Fact]
@@ -70,9 +70,9 @@ public sealed class RebalanceTests
         cluster.Kill(2);
         cluster.Apply([.. UnregisterBrokerDecision.Decide(cluster.Image, new UnregisterBrokerRequest { BrokerId = 2 }, Decisions.Context()).Records]);
         cluster.Settle();
-        Assert.Equal(24, cluster.Image.Held(2));
+        Assert.Equal(24, cluster.Image.CountReplicas(2));
         cluster.Enable().Settle(maxUnderWay: 10);
-        Assert.Equal((0, 24), (cluster.Image.Held(2), cluster.Image.Held(4)));
+        Assert.Equal((0, 24), (cluster.Image.CountReplicas(2), cluster.Image.CountReplicas(4)));
         Assert.All(cluster.Image.All(), entry => Assert.Equal(3, entry.Partition.Isr.Length));
     }
 
@@ -90,7 +90,7 @@ public sealed class RebalanceTests
         Assert.Equal([1, 1, 1], cluster.Image.FindTopic("orders")!.Partitions.Select(partition => partition.Replicas.Single()));
         cluster.Apply(Images.Broker(5, epoch: 5));
         cluster.Settle();
-        Assert.All(cluster.Image.Brokers.Keys, id => Assert.InRange(cluster.Image.Held(id), 14, 16));
+        Assert.All(cluster.Image.Brokers.Keys, id => Assert.InRange(cluster.Image.CountReplicas(id), 14, 16));
     }
 
     [Fact]
@@ -100,7 +100,7 @@ public sealed class RebalanceTests
         Assert.Equal(10, cluster.Round());
         cluster.Apply(Clusters.Setting(OwnBrokerSettings.BalancerEnable, "false"));
         cluster.Settle();
-        Assert.Equal(10, cluster.Image.Held(4));
+        Assert.Equal(10, cluster.Image.CountReplicas(4));
     }
 
     [Fact]
@@ -112,7 +112,7 @@ public sealed class RebalanceTests
         Assert.Equal(ErrorCode.None, cluster.Reassign(topic.Name, index, null));
         cluster.Settle();
         Assert.DoesNotContain(4, cluster.Image.FindTopic(topic.Name)!.Partitions[index].Replicas);
-        Assert.InRange(cluster.Image.Held(4), 17, 18);
+        Assert.InRange(cluster.Image.CountReplicas(4), 17, 18);
         Assert.Contains("somebody else called the move off", Assert.Single(cluster.Notes));
     }
 
@@ -130,7 +130,7 @@ public sealed class RebalanceTests
         Assert.Equal(before, cluster.Image.FindTopic("topic-0")!.Partitions.Take(7));
         cluster.Settle(maxUnderWay: 10);
         Assert.All(cluster.Image.FindTopic("topic-0")!.Partitions.Take(7), partition => Assert.False(Reassignment.IsInProgress(partition)));
-        Assert.All(cluster.Image.Brokers.Keys, id => Assert.InRange(cluster.Image.Held(id), 14, 15));
+        Assert.All(cluster.Image.Brokers.Keys, id => Assert.InRange(cluster.Image.CountReplicas(id), 14, 15));
     }
 
     [Fact]
@@ -145,10 +145,10 @@ public sealed class RebalanceTests
         cluster.Wait(TimeSpan.FromMinutes(5));
         cluster.Settle();
         Assert.Empty(cluster.UnderWay);
-        Assert.Equal(4, cluster.Image.Held(4));
+        Assert.Equal(4, cluster.Image.CountReplicas(4));
         cluster.Return(4);
         cluster.Settle();
-        Assert.InRange(cluster.Image.Held(4), 17, 18);
+        Assert.InRange(cluster.Image.CountReplicas(4), 17, 18);
     }
 
     [Fact]
@@ -175,13 +175,13 @@ public sealed class RebalanceTests
         var directory = cluster.Image.Brokers[4].LogDirectories.Single();
         cluster.Apply(new BrokerRegistrationChangeRecord { BrokerId = 4, BrokerEpoch = 4, CordonedLogDirs = [directory] });
         cluster.Settle();
-        Assert.Equal(0, cluster.Image.Held(4));
+        Assert.Equal(0, cluster.Image.CountReplicas(4));
         cluster.Apply(new BrokerRegistrationChangeRecord { BrokerId = 4, BrokerEpoch = 4, CordonedLogDirs = [] });
         Assert.Equal(10, cluster.Round());
         cluster.CatchUp();
         cluster.Apply(new BrokerRegistrationChangeRecord { BrokerId = 4, BrokerEpoch = 4, CordonedLogDirs = [directory] });
         cluster.Settle();
-        Assert.Equal(10, cluster.Image.Held(4));
+        Assert.Equal(10, cluster.Image.CountReplicas(4));
     }
 
     [Fact]
@@ -191,7 +191,7 @@ public sealed class RebalanceTests
         cluster.Round();
         cluster.Apply(new RemoveTopicRecord { TopicId = Clusters.IdOf(0) });
         cluster.Settle(maxUnderWay: 10);
-        Assert.InRange(cluster.Image.Held(4), 8, 9);
+        Assert.InRange(cluster.Image.CountReplicas(4), 8, 9);
         Assert.Empty(cluster.Notes);
     }
 
@@ -208,7 +208,7 @@ public sealed class RebalanceTests
         }
 
         cluster.Settle(maxUnderWay: 10);
-        Assert.InRange(cluster.Image.Held(4), 17, 18);
+        Assert.InRange(cluster.Image.CountReplicas(4), 17, 18);
         Assert.Empty(cluster.Notes);
     }
 }

@@ -54,7 +54,7 @@ internal sealed class IdempotentProducer(string name, Deployment deployment) : M
             {
                 Acks = -1,
                 TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
-                TopicData = [new() { TopicId = topic.Id, PartitionData = [new() { Index = index, Records = new(Build(batch)) }] }],
+                TopicData = [new() { TopicId = topic.Id, PartitionData = [new() { Index = index, Records = new(BuildBatch(batch)) }] }],
             };
             var response = (await RequestAsync<ProduceResponse>(ApiKey.Produce, request)).Responses[0].PartitionResponses[0];
             if (response.ErrorCode is ErrorCode.OutOfOrderSequenceNumber or ErrorCode.UnknownProducerId)
@@ -85,7 +85,7 @@ internal sealed class IdempotentProducer(string name, Deployment deployment) : M
         return ValueTask.CompletedTask;
     }
 
-    private byte[] Build(SentRecord[] batch)
+    private byte[] BuildBatch(SentRecord[] batch)
     {
         using var builder = new RecordBatchBuilder
         {

@@ -58,7 +58,7 @@ internal sealed class TransactionalProducer(string name, Deployment deployment) 
         }
 
         deployment.History.CommittedTransactionsAreWhole(commit ? _open : []);
-        Close(commit ? Outcome.Committed : Outcome.Aborted);
+        RecordTransactionOutcome(commit ? Outcome.Committed : Outcome.Aborted);
     }
 
     public override async ValueTask DisposeAsync()
@@ -72,10 +72,10 @@ internal sealed class TransactionalProducer(string name, Deployment deployment) 
         }
 
         _instance = null;
-        Close(Outcome.Aborted);
+        RecordTransactionOutcome(Outcome.Aborted);
     }
 
-    private void Close(Outcome outcome)
+    private void RecordTransactionOutcome(Outcome outcome)
     {
         _open.ForEach(record => record.Outcome = outcome);
         _open.Clear();

@@ -38,7 +38,7 @@ internal static class LogReader
             for (var offset = starts.GetValueOrDefault(partition.Partition)?.Offset ?? 0; offset < end;)
             {
                 using var response = await connection.AskAsync<FetchResponse>(
-                    ApiKey.Fetch, await RequestAsync(site, partition, offset), Wait.Timeout, CancellationToken.None);
+                    ApiKey.Fetch, await CreateFetchRequestAsync(site, partition, offset), Wait.Timeout, CancellationToken.None);
                 offset = Unpack(response.Message.Responses[0].Partitions[0], partition, offset, records);
             }
         }
@@ -49,7 +49,7 @@ internal static class LogReader
     public static Task<IBrokerConnection> OpenConnectionAsync(this Site site) =>
         new TcpTransport().ConnectAsync("127.0.0.1", site.Port, "model-test", Wait.Timeout, CancellationToken.None);
 
-    private static async Task<FetchRequest> RequestAsync(Site site, TopicPartition partition, long offset) => new()
+    private static async Task<FetchRequest> CreateFetchRequestAsync(Site site, TopicPartition partition, long offset) => new()
     {
         IsolationLevel = 1,
         Topics =

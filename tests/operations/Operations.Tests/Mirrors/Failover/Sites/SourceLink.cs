@@ -51,7 +51,7 @@ internal sealed class SourceLink : IDisposable
         _listener.Dispose();
     }
 
-    private static byte[] Advertised(int port) => [.. "127.0.0.1"u8, 0, 0, (byte)(port >> 8), (byte)port];
+    private static byte[] EncodeAdvertisedAddress(int port) => [.. "127.0.0.1"u8, 0, 0, (byte)(port >> 8), (byte)port];
 
     private async Task AcceptAsync()
     {
@@ -91,8 +91,8 @@ internal sealed class SourceLink : IDisposable
 
     private async Task ForwardResponsesAsync(Stream from, Stream to, ConcurrentDictionary<int, short> fetchVersions)
     {
-        var sourceAddress = Advertised(_sourcePort);
-        var proxyAddress = Advertised(_port);
+        var sourceAddress = EncodeAdvertisedAddress(_sourcePort);
+        var proxyAddress = EncodeAdvertisedAddress(_port);
         while (true)
         {
             var frame = await ReadFrameAsync(from);
